@@ -66,6 +66,14 @@ export interface components {
             interval_ms: number;
             known: boolean;
         };
+        Cache: {
+            databases: number;
+            default: boolean;
+            mode: "single" | "auto" | "manual";
+            name: string;
+            nodes: string[];
+            readable: boolean;
+        };
         CacheActivity: {
             client_writes: number;
             evicted: number;
@@ -86,6 +94,7 @@ export interface components {
             sharded: boolean;
         };
         CacheElement: {
+            cut?: boolean;
             name: string;
             value?: string;
         };
@@ -100,11 +109,16 @@ export interface components {
             unix_ms: number | null;
         };
         CacheKey: {
+            binary?: boolean;
             bytes: number;
+            db: number;
             elements?: components["schemas"]["CacheElement"][];
+            etag?: string;
+            expires_at?: string;
             key: string;
             length: number;
             next?: string;
+            next_start?: number;
             slot: number;
             store: string;
             ttl_ms?: number;
@@ -113,6 +127,8 @@ export interface components {
         };
         CacheKeyDetails: {
             bytes: number;
+            cut?: boolean;
+            expires_at?: string;
             ttl_ms?: number;
             type: string;
         };
@@ -122,6 +138,21 @@ export interface components {
             missing?: string[];
             next?: number;
             next_store?: string;
+        };
+        CacheList: {
+            count: number;
+            items: components["schemas"]["Cache"][];
+            offset: number;
+        };
+        CacheMemory: {
+            bytes: number;
+            complete: boolean;
+            keys: number;
+            largest: components["schemas"]["LargeKey"][];
+            missing?: string[];
+            next?: string;
+            next_store?: string;
+            prefixes: components["schemas"]["KeyPrefix"][];
         };
         CacheOwner: {
             api: string | null;
@@ -181,11 +212,13 @@ export interface components {
         CacheStatus: {
             commands: number;
             connections: number;
+            databases?: components["schemas"]["DatabaseKeys"][];
             disk: string;
             disk_bytes: number;
             evicted: number;
             eviction: string;
             expired: number;
+            fullest?: components["schemas"]["StoreMemory"];
             hits: number;
             keys: number;
             memory_bytes: number;
@@ -223,11 +256,12 @@ export interface components {
         };
         CallerCause: {
             id: "stale-subscribers";
-            values: {
-                count: number;
-                since: string;
-                subscribers: string[];
-            };
+            values: components["schemas"]["CallerCauseStaleSubscribers"];
+        };
+        CallerCauseStaleSubscribers: {
+            count: number;
+            since: string;
+            subscribers: string[];
         };
         Cause: components["schemas"]["ListedCause"] | components["schemas"]["MissingCause"] | components["schemas"]["CallerCause"] | components["schemas"]["ConfigCause"] | components["schemas"]["LockCause"] | components["schemas"]["SlotCause"] | components["schemas"]["EventGap"];
         ChangeEffect: {
@@ -352,25 +386,28 @@ export interface components {
         };
         ConfigCause: {
             id: "published";
-            values: {
-                address: string;
-                at: string;
-                md5: string;
-                revision: number;
-                user: string;
-            };
+            values: components["schemas"]["ConfigCausePublished"];
         } | {
             id: "removed";
-            values: {
-                at: string;
-                revision: number;
-            };
+            values: components["schemas"]["ConfigCauseRemoved"];
         } | {
             id: "write-refused";
-            values: {
-                at: string;
-                reason: string;
-            };
+            values: components["schemas"]["ConfigCauseWriteRefused"];
+        };
+        ConfigCausePublished: {
+            address: string;
+            at: string;
+            md5: string;
+            revision: number;
+            user: string;
+        };
+        ConfigCauseRemoved: {
+            at: string;
+            revision: number;
+        };
+        ConfigCauseWriteRefused: {
+            at: string;
+            reason: string;
         };
         ConfigChange: {
             address: string;
@@ -521,6 +558,10 @@ export interface components {
             services: number;
             subscriptions: number;
         };
+        DatabaseKeys: {
+            db: number;
+            keys: number;
+        };
         DeadNode: {
             node: string;
         };
@@ -606,25 +647,29 @@ export interface components {
         };
         EventGap: {
             id: "events-dropped";
-            values: {
-                count: number;
-            };
+            values: components["schemas"]["EventGapEventsDropped"];
         } | {
             id: "node-restarted";
-            values: {
-                at: string;
-                node: string;
-            };
+            values: components["schemas"]["EventGapNodeRestarted"];
         } | {
             id: "nodes-silent";
-            values: {
-                silent: string[];
-            };
+            values: components["schemas"]["EventGapNodesSilent"];
         } | {
             id: "no-event";
-            values: {
-                node: string;
-            };
+            values: components["schemas"]["EventGapNoEvent"];
+        };
+        EventGapEventsDropped: {
+            count: number;
+        };
+        EventGapNoEvent: {
+            node: string;
+        };
+        EventGapNodeRestarted: {
+            at: string;
+            node: string;
+        };
+        EventGapNodesSilent: {
+            silent: string[];
         };
         EventId: {
             id: string;
@@ -715,6 +760,7 @@ export interface components {
             subject: string;
         };
         HotKey: {
+            db?: number;
             key: string;
             samples: number;
             slot: number;
@@ -800,6 +846,19 @@ export interface components {
             own?: boolean;
             secret?: boolean;
         };
+        KeyPrefix: {
+            bytes: number;
+            db: number;
+            keys: number;
+            prefix: string;
+        };
+        LargeKey: {
+            bytes: number;
+            db: number;
+            key: string;
+            length: number;
+            type: string;
+        };
         Leadership: {
             node: string;
         };
@@ -810,70 +869,83 @@ export interface components {
         LineEnds: "lf" | "crlf" | "cr" | "mixed";
         ListedCause: {
             id: "listed";
-            values: {
-                by: components["schemas"]["Trigger"];
-                since: string;
-            };
+            values: components["schemas"]["ListedCauseListed"];
         } | {
             id: "still-listed";
-            values: {
-                by: components["schemas"]["Trigger"];
-                registered_at: string;
-            };
+            values: components["schemas"]["ListedCauseStillListed"];
         } | {
             id: "listed-unexplained";
-            values: {
-                gap: components["schemas"]["EventGap"];
-            };
+            values: components["schemas"]["ListedCauseListedUnexplained"];
         } | {
             id: "owner-unreachable";
-            values: {
-                at: string;
-            };
+            values: components["schemas"]["ListedCauseOwnerUnreachable"];
         } | {
             id: "preserved";
-            values: {
-                doubt: components["schemas"]["Doubt"];
-                until: string;
-            };
+            values: components["schemas"]["ListedCausePreserved"];
         } | {
             id: "listed-as-fallback";
-            values: {
-                doubt: components["schemas"]["Doubt"];
-                until: string;
-            };
+            values: components["schemas"]["ListedCauseListedAsFallback"];
         } | {
             id: "beat-missed";
-            values: {
-                since: string;
-            };
+            values: components["schemas"]["ListedCauseBeatMissed"];
         } | {
             id: "check-failed";
-            values: {
-                since: string;
-            };
+            values: components["schemas"]["ListedCauseCheckFailed"];
         } | {
             id: "unhealthy";
-            values: Record<string, never>;
+            values: components["schemas"]["ListedCauseUnhealthy"];
         } | {
             id: "protected";
-            values: {
-                healthy: number;
-                instances: number;
-                protect_threshold: number;
-            };
+            values: components["schemas"]["ListedCauseProtected"];
         } | {
             id: "disabled";
-            values: Record<string, never>;
+            values: components["schemas"]["ListedCauseDisabled"];
         } | {
             id: "weight-zero";
-            values: Record<string, never>;
+            values: components["schemas"]["ListedCauseWeightZero"];
         } | {
             id: "copied";
-            values: {
-                source: string;
-            };
+            values: components["schemas"]["ListedCauseCopied"];
         };
+        ListedCauseBeatMissed: {
+            since: string;
+        };
+        ListedCauseCheckFailed: {
+            since: string;
+        };
+        ListedCauseCopied: {
+            source: string;
+        };
+        ListedCauseDisabled: Record<string, never>;
+        ListedCauseListed: {
+            by: components["schemas"]["Trigger"];
+            since: string;
+        };
+        ListedCauseListedAsFallback: {
+            doubt: components["schemas"]["Doubt"];
+            until: string;
+        };
+        ListedCauseListedUnexplained: {
+            gap: components["schemas"]["EventGap"];
+        };
+        ListedCauseOwnerUnreachable: {
+            at: string;
+        };
+        ListedCausePreserved: {
+            doubt: components["schemas"]["Doubt"];
+            until: string;
+        };
+        ListedCauseProtected: {
+            healthy: number;
+            instances: number;
+            protect_threshold: number;
+        };
+        ListedCauseStillListed: {
+            by: components["schemas"]["Trigger"];
+            registered_at: string;
+        };
+        ListedCauseUnhealthy: Record<string, never>;
+        ListedCauseWeightZero: Record<string, never>;
         ListenerCount: {
             behind: number;
             data_id: string;
@@ -906,49 +978,55 @@ export interface components {
         };
         LockCause: {
             id: "held";
-            values: {
-                owner: string;
-                renewed_at: string;
-                since: string;
-                token: number;
-                ttl_ms: number;
-                waiters: number;
-            };
+            values: components["schemas"]["LockCauseHeld"];
         } | {
             id: "granted";
-            values: {
-                at: string;
-                owner: string;
-                token: number;
-            };
+            values: components["schemas"]["LockCauseGranted"];
         } | {
             id: "released";
-            values: {
-                at: string;
-                owner?: string;
-                token: number;
-            };
+            values: components["schemas"]["LockCauseReleased"];
         } | {
             id: "lease-expired";
-            values: {
-                at: string;
-                owner?: string;
-                token: number;
-            };
+            values: components["schemas"]["LockCauseLeaseExpired"];
         } | {
             id: "lease-disconnected";
-            values: {
-                at: string;
-                owner?: string;
-                token: number;
-            };
+            values: components["schemas"]["LockCauseLeaseDisconnected"];
         } | {
             id: "lease-undelivered";
-            values: {
-                at: string;
-                owner?: string;
-                token: number;
-            };
+            values: components["schemas"]["LockCauseLeaseUndelivered"];
+        };
+        LockCauseGranted: {
+            at: string;
+            owner: string;
+            token: number;
+        };
+        LockCauseHeld: {
+            owner: string;
+            renewed_at: string;
+            since: string;
+            token: number;
+            ttl_ms: number;
+            waiters: number;
+        };
+        LockCauseLeaseDisconnected: {
+            at: string;
+            owner?: string;
+            token: number;
+        };
+        LockCauseLeaseExpired: {
+            at: string;
+            owner?: string;
+            token: number;
+        };
+        LockCauseLeaseUndelivered: {
+            at: string;
+            owner?: string;
+            token: number;
+        };
+        LockCauseReleased: {
+            at: string;
+            owner?: string;
+            token: number;
         };
         LockList: {
             count: number;
@@ -986,6 +1064,7 @@ export interface components {
             leader: boolean;
             linked: boolean;
             log_behind?: number;
+            never_votes?: boolean;
             node: string;
             peer: string | null;
             role: "voter" | "learner" | "none";
@@ -999,106 +1078,122 @@ export interface components {
         };
         MissingCause: {
             id: "kept-as-fallback";
-            values: {
-                doubt: components["schemas"]["Doubt"];
-                until: string;
-            };
+            values: components["schemas"]["MissingCauseKeptAsFallback"];
         } | {
             id: "deregistered";
-            values: {
-                at: string;
-                by: components["schemas"]["Trigger"];
-            };
+            values: components["schemas"]["MissingCauseDeregistered"];
         } | {
             id: "registration-refused";
-            values: {
-                at: string;
-                reason: string;
-            };
+            values: components["schemas"]["MissingCauseRegistrationRefused"];
         } | {
             id: "connection-closed";
-            values: {
-                at: string;
-                reason?: string;
-            };
+            values: components["schemas"]["MissingCauseConnectionClosed"];
         } | {
             id: "beat-lost";
-            values: {
-                at: string;
-            };
+            values: components["schemas"]["MissingCauseBeatLost"];
         } | {
             id: "owner-down";
-            values: {
-                at: string;
-                hidden: boolean;
-                silent?: string[];
-            };
+            values: components["schemas"]["MissingCauseOwnerDown"];
         } | {
             id: "link-cut";
-            values: {
-                at: string;
-                node: string;
-                silent: string[];
-            };
+            values: components["schemas"]["MissingCauseLinkCut"];
         } | {
             id: "not-received";
-            values: {
-                by: components["schemas"]["Trigger"];
-                listed_by: string[];
-                registered_at: string;
-            };
+            values: components["schemas"]["MissingCauseNotReceived"];
         } | {
             id: "other-cluster";
-            values: {
-                cluster: string;
-            };
+            values: components["schemas"]["MissingCauseOtherCluster"];
         } | {
             id: "other-group";
-            values: {
-                cluster: string;
-                group: string;
-            };
+            values: components["schemas"]["MissingCauseOtherGroup"];
         } | {
             id: "other-namespace";
-            values: {
-                cluster: string;
-                group: string;
-                namespace: string;
-            };
+            values: components["schemas"]["MissingCauseOtherNamespace"];
         } | {
             id: "client-gone";
-            values: {
-                by: components["schemas"]["Trigger"];
-                closed_at: string;
-                reason: string;
-                registered_at: string;
-            };
+            values: components["schemas"]["MissingCauseClientGone"];
         } | {
             id: "removal-forgotten";
-            values: {
-                by: components["schemas"]["Trigger"];
-                node: string;
-                registered_at: string;
-                started_at: string;
-            };
+            values: components["schemas"]["MissingCauseRemovalForgotten"];
         } | {
             id: "removal-unknown";
-            values: {
-                by: components["schemas"]["Trigger"];
-                registered_at: string;
-            };
+            values: components["schemas"]["MissingCauseRemovalUnknown"];
         } | {
             id: "service-unknown";
-            values: Record<string, never>;
+            values: components["schemas"]["MissingCauseServiceUnknown"];
         } | {
             id: "list-shrank";
-            values: {
-                after: number;
-                at: string;
-                before: number;
-                node: string;
-            };
+            values: components["schemas"]["MissingCauseListShrank"];
         };
+        MissingCauseBeatLost: {
+            at: string;
+        };
+        MissingCauseClientGone: {
+            by: components["schemas"]["Trigger"];
+            closed_at: string;
+            reason: string;
+            registered_at: string;
+        };
+        MissingCauseConnectionClosed: {
+            at: string;
+            reason?: string;
+        };
+        MissingCauseDeregistered: {
+            at: string;
+            by: components["schemas"]["Trigger"];
+        };
+        MissingCauseKeptAsFallback: {
+            doubt: components["schemas"]["Doubt"];
+            until: string;
+        };
+        MissingCauseLinkCut: {
+            at: string;
+            node: string;
+            silent: string[];
+        };
+        MissingCauseListShrank: {
+            after: number;
+            at: string;
+            before: number;
+            node: string;
+        };
+        MissingCauseNotReceived: {
+            by: components["schemas"]["Trigger"];
+            listed_by: string[];
+            registered_at: string;
+        };
+        MissingCauseOtherCluster: {
+            cluster: string;
+        };
+        MissingCauseOtherGroup: {
+            cluster: string;
+            group: string;
+        };
+        MissingCauseOtherNamespace: {
+            cluster: string;
+            group: string;
+            namespace: string;
+        };
+        MissingCauseOwnerDown: {
+            at: string;
+            hidden: boolean;
+            silent?: string[];
+        };
+        MissingCauseRegistrationRefused: {
+            at: string;
+            reason: string;
+        };
+        MissingCauseRemovalForgotten: {
+            by: components["schemas"]["Trigger"];
+            node: string;
+            registered_at: string;
+            started_at: string;
+        };
+        MissingCauseRemovalUnknown: {
+            by: components["schemas"]["Trigger"];
+            registered_at: string;
+        };
+        MissingCauseServiceUnknown: Record<string, never>;
         MovingKeys: {
             amount: components["schemas"]["KeyAmount"];
             index: number;
@@ -1501,102 +1596,120 @@ export interface components {
         ShardState: "ok" | "suspect" | "failed";
         SlotCause: {
             id: "slot-owned";
-            values: {
-                address: string;
-                entry?: number;
-                epoch?: number;
-                origin: components["schemas"]["SlotOrigin"];
-                previous?: string;
-                seen_by?: string;
-                shard?: number;
-                since: string;
-                store: string;
-            };
+            values: components["schemas"]["SlotCauseSlotOwned"];
         } | {
             id: "slot-unassigned";
-            values: Record<string, never>;
+            values: components["schemas"]["SlotCauseSlotUnassigned"];
         } | {
             id: "slot-migrating";
-            values: {
-                to: string;
-            };
+            values: components["schemas"]["SlotCauseSlotMigrating"];
         } | {
             id: "owner-silent";
-            values: {
-                failed: boolean;
-                no_failover?: components["schemas"]["NoFailover"];
-            };
+            values: components["schemas"]["SlotCauseOwnerSilent"];
         } | {
             id: "cluster-down";
-            values: {
-                unassigned: number;
-                unreachable: number;
-            };
+            values: components["schemas"]["SlotCauseClusterDown"];
         } | {
             id: "lease-missing";
-            values: Record<string, never>;
+            values: components["schemas"]["SlotCauseLeaseMissing"];
         } | {
             id: "store-loading";
-            values: Record<string, never>;
+            values: components["schemas"]["SlotCauseStoreLoading"];
         } | {
             id: "disk-failing";
-            values: {
-                reason: string;
-            };
+            values: components["schemas"]["SlotCauseDiskFailing"];
         } | {
             id: "memory-full";
-            values: {
-                bytes_max: number;
-                eviction: string;
-            };
+            values: components["schemas"]["SlotCauseMemoryFull"];
         } | {
             id: "store-follows";
-            values: {
-                primary: string;
-            };
+            values: components["schemas"]["SlotCauseStoreFollows"];
         } | {
             id: "writes-paused";
-            values: Record<string, never>;
+            values: components["schemas"]["SlotCauseWritesPaused"];
         } | {
             id: "shard-missing";
-            values: Record<string, never>;
+            values: components["schemas"]["SlotCauseShardMissing"];
         } | {
             id: "primary-reported";
-            values: {
-                failed: boolean;
-                reported_by: string[];
-                shard: number;
-                voters: number;
-                waits_for: string[];
-            };
+            values: components["schemas"]["SlotCausePrimaryReported"];
         } | {
             id: "lease-unconfirmed";
-            values: Record<string, never>;
+            values: components["schemas"]["SlotCauseLeaseUnconfirmed"];
         } | {
             id: "replicas-missing";
-            values: Record<string, never>;
+            values: components["schemas"]["SlotCauseReplicasMissing"];
         } | {
             id: "slot-moved";
-            values: {
-                entry: number;
-                from: number;
-                purpose: string;
-                reason: string;
-            };
+            values: components["schemas"]["SlotCauseSlotMoved"];
         } | {
             id: "slot-moving";
-            values: {
-                entry: number;
-                purpose: string;
-                reason: string;
-                to: number;
-            };
+            values: components["schemas"]["SlotCauseSlotMoving"];
         } | {
             id: "moves-forgotten";
-            values: {
-                before: number;
-            };
+            values: components["schemas"]["SlotCauseMovesForgotten"];
         };
+        SlotCauseClusterDown: {
+            unassigned: number;
+            unreachable: number;
+        };
+        SlotCauseDiskFailing: {
+            reason: string;
+        };
+        SlotCauseLeaseMissing: Record<string, never>;
+        SlotCauseLeaseUnconfirmed: Record<string, never>;
+        SlotCauseMemoryFull: {
+            bytes_max: number;
+            eviction: string;
+        };
+        SlotCauseMovesForgotten: {
+            before: number;
+        };
+        SlotCauseOwnerSilent: {
+            failed: boolean;
+            no_failover?: components["schemas"]["NoFailover"];
+        };
+        SlotCausePrimaryReported: {
+            failed: boolean;
+            reported_by: string[];
+            shard: number;
+            voters: number;
+            waits_for: string[];
+        };
+        SlotCauseReplicasMissing: Record<string, never>;
+        SlotCauseShardMissing: Record<string, never>;
+        SlotCauseSlotMigrating: {
+            to: string;
+        };
+        SlotCauseSlotMoved: {
+            entry: number;
+            from: number;
+            purpose: string;
+            reason: string;
+        };
+        SlotCauseSlotMoving: {
+            entry: number;
+            purpose: string;
+            reason: string;
+            to: number;
+        };
+        SlotCauseSlotOwned: {
+            address: string;
+            entry?: number;
+            epoch?: number;
+            origin: components["schemas"]["SlotOrigin"];
+            previous?: string;
+            seen_by?: string;
+            shard?: number;
+            since: string;
+            store: string;
+        };
+        SlotCauseSlotUnassigned: Record<string, never>;
+        SlotCauseStoreFollows: {
+            primary: string;
+        };
+        SlotCauseStoreLoading: Record<string, never>;
+        SlotCauseWritesPaused: Record<string, never>;
         SlotKeys: {
             keys: number;
             slot: number;
@@ -1644,8 +1757,14 @@ export interface components {
             version: string;
         };
         StoreHealth: "ok" | "unknown" | "suspect" | "failed";
+        StoreMemory: {
+            memory_bytes: number;
+            memory_bytes_max: number;
+            store: string;
+        };
         StoreNumbers: {
             cluster_down: boolean;
+            databases?: components["schemas"]["DatabaseKeys"][];
             disk_problem?: string;
             eviction?: string;
             full_percent?: number;
@@ -1658,6 +1777,7 @@ export interface components {
             link_failure?: string;
             link_up?: boolean;
             memory_bytes: number;
+            memory_bytes_max?: number;
             moving?: components["schemas"]["MovingKeys"];
             offset: number;
             out_of_memory?: boolean;
@@ -1748,7 +1868,7 @@ export interface components {
                 [key: string]: string;
             };
         };
-        WarningKind: "address-wrong" | "backup-behind" | "cache-anonymous" | "cache-blocked" | "cache-disk-failing" | "cache-down" | "cache-file-ignored" | "cache-full" | "cache-loading" | "cache-on-one-node" | "cache-settings-differ" | "cache-silent" | "certificate-expired" | "certificate-expiring" | "clients-lost" | "clock-wrong" | "configs-unencrypted" | "configs-unknown" | "data-loss" | "disk-filling" | "disk-full" | "eviction-differs" | "hot-slot" | "import-remains" | "instances-unreachable" | "join-ignored" | "join-missing" | "key-refused" | "large-packets-lost" | "lease-missing" | "limit-filling" | "link-down" | "member-expected" | "move-postponed" | "no-answer" | "no-failover" | "no-leader" | "node-down" | "node-isolated" | "node-lagging" | "node-starting" | "other-cluster" | "other-engine" | "owner-down" | "peer-certificate-expired" | "primaries-on-one-node" | "provider-down" | "registry-differs" | "replica-link-down" | "replica-missing" | "replicas-lacking" | "self-preservation" | "service-disabled" | "service-unhealthy" | "shard-down" | "shard-in-one-zone" | "shard-read-only" | "slots-unassigned" | "spare-stores" | "store-damaged" | "store-down" | "tables-damaged" | "too-few-nodes" | "two-voters" | "upgrade-pending" | "voters-in-one-zone" | "webhook-dropped" | "webhook-failing" | "webhook-inactive" | string;
+        WarningKind: "address-wrong" | "backup-behind" | "cache-anonymous" | "cache-blocked" | "cache-disk-failing" | "cache-down" | "cache-file-ignored" | "cache-full" | "cache-loading" | "cache-on-one-node" | "cache-settings-differ" | "cache-shared" | "cache-silent" | "certificate-expired" | "certificate-expiring" | "clients-lost" | "clock-wrong" | "configs-unencrypted" | "configs-unknown" | "data-loss" | "disk-filling" | "disk-full" | "eviction-differs" | "hot-slot" | "import-remains" | "instances-unreachable" | "join-ignored" | "join-missing" | "key-refused" | "large-packets-lost" | "lease-missing" | "limit-filling" | "link-down" | "member-expected" | "move-postponed" | "no-answer" | "no-failover" | "no-leader" | "node-down" | "node-isolated" | "node-lagging" | "node-starting" | "other-cluster" | "other-engine" | "owner-down" | "peer-certificate-expired" | "primaries-on-one-node" | "provider-down" | "registry-differs" | "replica-link-down" | "replica-missing" | "replicas-lacking" | "self-preservation" | "service-disabled" | "service-unhealthy" | "shard-down" | "shard-in-one-zone" | "shard-read-only" | "slots-unassigned" | "spare-stores" | "store-damaged" | "store-down" | "tables-damaged" | "too-few-nodes" | "two-voters" | "upgrade-pending" | "voters-in-one-zone" | "voters-on-one-host" | "webhook-dropped" | "webhook-failing" | "webhook-inactive" | string;
         Warnings: {
             items: components["schemas"]["Warning"][];
             silent: string[];
@@ -1787,6 +1907,7 @@ export type AuditRecord = components['schemas']['AuditRecord'];
 export type AuditRecords = components['schemas']['AuditRecords'];
 export type BackupPosition = components['schemas']['BackupPosition'];
 export type BeatResult = components['schemas']['BeatResult'];
+export type Cache = components['schemas']['Cache'];
 export type CacheActivity = components['schemas']['CacheActivity'];
 export type CacheBatchResult = components['schemas']['CacheBatchResult'];
 export type CacheCapacity = components['schemas']['CacheCapacity'];
@@ -1795,6 +1916,8 @@ export type CacheExport = components['schemas']['CacheExport'];
 export type CacheKey = components['schemas']['CacheKey'];
 export type CacheKeyDetails = components['schemas']['CacheKeyDetails'];
 export type CacheKeys = components['schemas']['CacheKeys'];
+export type CacheList = components['schemas']['CacheList'];
+export type CacheMemory = components['schemas']['CacheMemory'];
 export type CacheOwner = components['schemas']['CacheOwner'];
 export type CacheOwners = components['schemas']['CacheOwners'];
 export type CachePlan = components['schemas']['CachePlan'];
@@ -1807,6 +1930,7 @@ export type CacheStore = components['schemas']['CacheStore'];
 export type CacheSwitch = components['schemas']['CacheSwitch'];
 export type CacheSwitches = components['schemas']['CacheSwitches'];
 export type CallerCause = components['schemas']['CallerCause'];
+export type CallerCauseStaleSubscribers = components['schemas']['CallerCauseStaleSubscribers'];
 export type Cause = components['schemas']['Cause'];
 export type ChangeEffect = components['schemas']['ChangeEffect'];
 export type ChangeRequest = components['schemas']['ChangeRequest'];
@@ -1822,6 +1946,9 @@ export type Cluster = components['schemas']['Cluster'];
 export type ComparedBy = components['schemas']['ComparedBy'];
 export type Config = components['schemas']['Config'];
 export type ConfigCause = components['schemas']['ConfigCause'];
+export type ConfigCausePublished = components['schemas']['ConfigCausePublished'];
+export type ConfigCauseRemoved = components['schemas']['ConfigCauseRemoved'];
+export type ConfigCauseWriteRefused = components['schemas']['ConfigCauseWriteRefused'];
 export type ConfigChange = components['schemas']['ConfigChange'];
 export type ConfigDifference = components['schemas']['ConfigDifference'];
 export type ConfigHistory = components['schemas']['ConfigHistory'];
@@ -1839,6 +1966,7 @@ export type Connections = components['schemas']['Connections'];
 export type ContentComparison = components['schemas']['ContentComparison'];
 export type ContentSecrets = components['schemas']['ContentSecrets'];
 export type Counts = components['schemas']['Counts'];
+export type DatabaseKeys = components['schemas']['DatabaseKeys'];
 export type DeadNode = components['schemas']['DeadNode'];
 export type DeletedConfig = components['schemas']['DeletedConfig'];
 export type DeletedConfigList = components['schemas']['DeletedConfigList'];
@@ -1855,6 +1983,10 @@ export type DrainedInstanceList = components['schemas']['DrainedInstanceList'];
 export type DrainingSubscriber = components['schemas']['DrainingSubscriber'];
 export type Event = components['schemas']['Event'];
 export type EventGap = components['schemas']['EventGap'];
+export type EventGapEventsDropped = components['schemas']['EventGapEventsDropped'];
+export type EventGapNoEvent = components['schemas']['EventGapNoEvent'];
+export type EventGapNodeRestarted = components['schemas']['EventGapNodeRestarted'];
+export type EventGapNodesSilent = components['schemas']['EventGapNodesSilent'];
 export type EventId = components['schemas']['EventId'];
 export type ExistsIn = components['schemas']['ExistsIn'];
 export type Explanation = components['schemas']['Explanation'];
@@ -1878,21 +2010,58 @@ export type InvalidSyntax = components['schemas']['InvalidSyntax'];
 export type JoinToken = components['schemas']['JoinToken'];
 export type KeyAmount = components['schemas']['KeyAmount'];
 export type KeyChange = components['schemas']['KeyChange'];
+export type KeyPrefix = components['schemas']['KeyPrefix'];
+export type LargeKey = components['schemas']['LargeKey'];
 export type Leadership = components['schemas']['Leadership'];
 export type LineEndChange = components['schemas']['LineEndChange'];
 export type LineEnds = components['schemas']['LineEnds'];
 export type ListedCause = components['schemas']['ListedCause'];
+export type ListedCauseBeatMissed = components['schemas']['ListedCauseBeatMissed'];
+export type ListedCauseCheckFailed = components['schemas']['ListedCauseCheckFailed'];
+export type ListedCauseCopied = components['schemas']['ListedCauseCopied'];
+export type ListedCauseDisabled = components['schemas']['ListedCauseDisabled'];
+export type ListedCauseListed = components['schemas']['ListedCauseListed'];
+export type ListedCauseListedAsFallback = components['schemas']['ListedCauseListedAsFallback'];
+export type ListedCauseListedUnexplained = components['schemas']['ListedCauseListedUnexplained'];
+export type ListedCauseOwnerUnreachable = components['schemas']['ListedCauseOwnerUnreachable'];
+export type ListedCausePreserved = components['schemas']['ListedCausePreserved'];
+export type ListedCauseProtected = components['schemas']['ListedCauseProtected'];
+export type ListedCauseStillListed = components['schemas']['ListedCauseStillListed'];
+export type ListedCauseUnhealthy = components['schemas']['ListedCauseUnhealthy'];
+export type ListedCauseWeightZero = components['schemas']['ListedCauseWeightZero'];
 export type ListenerCount = components['schemas']['ListenerCount'];
 export type ListenerCounts = components['schemas']['ListenerCounts'];
 export type Load = components['schemas']['Load'];
 export type Lock = components['schemas']['Lock'];
 export type LockCause = components['schemas']['LockCause'];
+export type LockCauseGranted = components['schemas']['LockCauseGranted'];
+export type LockCauseHeld = components['schemas']['LockCauseHeld'];
+export type LockCauseLeaseDisconnected = components['schemas']['LockCauseLeaseDisconnected'];
+export type LockCauseLeaseExpired = components['schemas']['LockCauseLeaseExpired'];
+export type LockCauseLeaseUndelivered = components['schemas']['LockCauseLeaseUndelivered'];
+export type LockCauseReleased = components['schemas']['LockCauseReleased'];
 export type LockList = components['schemas']['LockList'];
 export type LostEvents = components['schemas']['LostEvents'];
 export type MatchedLine = components['schemas']['MatchedLine'];
 export type Me = components['schemas']['Me'];
 export type Member = components['schemas']['Member'];
 export type MissingCause = components['schemas']['MissingCause'];
+export type MissingCauseBeatLost = components['schemas']['MissingCauseBeatLost'];
+export type MissingCauseClientGone = components['schemas']['MissingCauseClientGone'];
+export type MissingCauseConnectionClosed = components['schemas']['MissingCauseConnectionClosed'];
+export type MissingCauseDeregistered = components['schemas']['MissingCauseDeregistered'];
+export type MissingCauseKeptAsFallback = components['schemas']['MissingCauseKeptAsFallback'];
+export type MissingCauseLinkCut = components['schemas']['MissingCauseLinkCut'];
+export type MissingCauseListShrank = components['schemas']['MissingCauseListShrank'];
+export type MissingCauseNotReceived = components['schemas']['MissingCauseNotReceived'];
+export type MissingCauseOtherCluster = components['schemas']['MissingCauseOtherCluster'];
+export type MissingCauseOtherGroup = components['schemas']['MissingCauseOtherGroup'];
+export type MissingCauseOtherNamespace = components['schemas']['MissingCauseOtherNamespace'];
+export type MissingCauseOwnerDown = components['schemas']['MissingCauseOwnerDown'];
+export type MissingCauseRegistrationRefused = components['schemas']['MissingCauseRegistrationRefused'];
+export type MissingCauseRemovalForgotten = components['schemas']['MissingCauseRemovalForgotten'];
+export type MissingCauseRemovalUnknown = components['schemas']['MissingCauseRemovalUnknown'];
+export type MissingCauseServiceUnknown = components['schemas']['MissingCauseServiceUnknown'];
 export type MovingKeys = components['schemas']['MovingKeys'];
 export type Namespace = components['schemas']['Namespace'];
 export type NamespaceAccess = components['schemas']['NamespaceAccess'];
@@ -1960,6 +2129,24 @@ export type ShardPrimary = components['schemas']['ShardPrimary'];
 export type ShardReplica = components['schemas']['ShardReplica'];
 export type ShardState = components['schemas']['ShardState'];
 export type SlotCause = components['schemas']['SlotCause'];
+export type SlotCauseClusterDown = components['schemas']['SlotCauseClusterDown'];
+export type SlotCauseDiskFailing = components['schemas']['SlotCauseDiskFailing'];
+export type SlotCauseLeaseMissing = components['schemas']['SlotCauseLeaseMissing'];
+export type SlotCauseLeaseUnconfirmed = components['schemas']['SlotCauseLeaseUnconfirmed'];
+export type SlotCauseMemoryFull = components['schemas']['SlotCauseMemoryFull'];
+export type SlotCauseMovesForgotten = components['schemas']['SlotCauseMovesForgotten'];
+export type SlotCauseOwnerSilent = components['schemas']['SlotCauseOwnerSilent'];
+export type SlotCausePrimaryReported = components['schemas']['SlotCausePrimaryReported'];
+export type SlotCauseReplicasMissing = components['schemas']['SlotCauseReplicasMissing'];
+export type SlotCauseShardMissing = components['schemas']['SlotCauseShardMissing'];
+export type SlotCauseSlotMigrating = components['schemas']['SlotCauseSlotMigrating'];
+export type SlotCauseSlotMoved = components['schemas']['SlotCauseSlotMoved'];
+export type SlotCauseSlotMoving = components['schemas']['SlotCauseSlotMoving'];
+export type SlotCauseSlotOwned = components['schemas']['SlotCauseSlotOwned'];
+export type SlotCauseSlotUnassigned = components['schemas']['SlotCauseSlotUnassigned'];
+export type SlotCauseStoreFollows = components['schemas']['SlotCauseStoreFollows'];
+export type SlotCauseStoreLoading = components['schemas']['SlotCauseStoreLoading'];
+export type SlotCauseWritesPaused = components['schemas']['SlotCauseWritesPaused'];
 export type SlotKeys = components['schemas']['SlotKeys'];
 export type SlotMove = components['schemas']['SlotMove'];
 export type SlotOrigin = components['schemas']['SlotOrigin'];
@@ -1967,6 +2154,7 @@ export type SlotRange = components['schemas']['SlotRange'];
 export type Span = components['schemas']['Span'];
 export type Status = components['schemas']['Status'];
 export type StoreHealth = components['schemas']['StoreHealth'];
+export type StoreMemory = components['schemas']['StoreMemory'];
 export type StoreNumbers = components['schemas']['StoreNumbers'];
 export type StoreRole = components['schemas']['StoreRole'];
 export type Subscriber = components['schemas']['Subscriber'];

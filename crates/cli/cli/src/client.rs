@@ -300,6 +300,11 @@ impl Client {
         self.cache.as_deref()
     }
 
+    /// Longest wait for a reply.
+    pub(crate) fn timeout(&self) -> Duration {
+        self.timeout
+    }
+
     /// The same client with a longer timeout.
     pub(crate) fn with_more_time(&self, additional: Duration) -> Self {
         Self { timeout: self.timeout.saturating_add(additional), ..self.clone() }

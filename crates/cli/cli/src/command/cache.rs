@@ -6,9 +6,11 @@ mod import;
 mod keys;
 mod memory;
 pub(crate) mod moves;
+mod remove;
 pub(crate) mod shards;
 mod switch;
 
+use super::shared::known_cache;
 use crate::{
     client::{Call, Client},
     options::{CacheOption, GlobalOptions, duration},
@@ -111,6 +113,14 @@ pub(crate) enum Verb {
         #[arg(long, required = true)]
         accept_loss: bool,
     },
+    /// Remove a cache and its keys, once all its nodes have been removed from the cluster
+    Remove {
+        /// Name of the cache, as shown by `trine cache list`
+        name: String,
+        /// Confirm that its keys are lost for good
+        #[arg(long, required = true)]
+        accept_loss: bool,
+    },
     /// End the warning about a shard's oldest data loss; a later loss may then replace the files in
     /// `lost+found`
     AcknowledgeLoss {
@@ -128,9 +138,31 @@ pub(crate) enum Verb {
     },
 }
 
+impl Verb {
+    /// Whether the server chooses a cache for the command if `--cache` is absent.
+    fn uses_default_cache(&self) -> bool {
+        matches!(
+            self,
+            Self::Info
+                | Self::Get(_)
+                | Self::Set(_)
+                | Self::Delete(_)
+                | Self::Expire { .. }
+                | Self::Persist(_)
+                | Self::Scan(_)
+                | Self::Memory(_)
+                | Self::Hot
+                | Self::Slots
+        )
+    }
+}
+
 pub(crate) async fn run(global: &GlobalOptions, client: Client, args: Args) -> Result<(), Failure> {
     let format = global.output;
     let client = &client.with_cache(args.choice.cache);
+    if args.verb.uses_default_cache() {
+        known_cache::note_default(client).await;
+    }
     match args.verb {
         Verb::List => {
             let caches: List<Cache> = client.call(Call::get(&["v1", "caches"])).await?;
@@ -173,6 +205,7 @@ pub(crate) async fn run(global: &GlobalOptions, client: Client, args: Args) -> R
         Verb::Move { slots, to } => moves::move_slots(client, slots, to).await?,
         Verb::Drain { node, cancel } => moves::run_drain(client, &node, cancel).await?,
         Verb::Promote { shard, .. } => shards::promote(client, shard).await?,
+        Verb::Remove { name, .. } => Box::pin(remove::run(client, &name)).await?,
         Verb::AcknowledgeLoss { shard } => shards::acknowledge_loss(client, shard).await?,
         Verb::Adopt => switch::run(client, "adopt").await?,
         Verb::Release => switch::run(client, "release").await?,

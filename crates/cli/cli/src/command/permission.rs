@@ -4,6 +4,7 @@ use super::{
     service,
     shared::{
         condition::{self, Seen},
+        known_cache,
         revocation::{self, Consent},
     },
 };
@@ -68,6 +69,12 @@ impl PermissionOfRole {
         ))
     }
 
+    /// The name in `cache@NAME/PATTERN`.
+    fn cache(&self) -> Option<&str> {
+        let (name, _) = self.resource.strip_prefix("cache@")?.split_once('/')?;
+        Some(name)
+    }
+
     fn call(&self, method: Method) -> Call {
         Call::new(method, &["v1", "roles", &self.role, "permissions"])
             .with("resource", Some(&self.resource))
@@ -86,6 +93,9 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
         }
         Verb::Grant(permission) => {
             permission.require_known_type()?;
+            if let Some(cache) = permission.cache() {
+                known_cache::note_if_unknown(client, cache).await;
+            }
             permission.call(Method::PUT)
         }
         Verb::Revoke { permission, consent } => {

@@ -3,6 +3,7 @@
 pub(crate) mod condition;
 pub(crate) mod data_directory;
 pub(crate) mod event_table;
+pub(crate) mod known_cache;
 pub(crate) mod known_namespace;
 pub(crate) mod password;
 pub(crate) mod revocation;

@@ -43,6 +43,11 @@ fn only_matching_keys_are_restored() {
     let errors = server.fails(NOT_FOUND, &format!("{restore} --match cart:* --match crat:*"));
     assert!(errors.contains("matches 'crat:*'"), "{errors}");
     server.fails(NOT_FOUND, &format!("{restore} --db 7"));
+    let errors = server.fails(2, &format!("{restore} --from qeue"));
+    assert!(errors.contains("the backup has no cache qeue"), "{errors}");
+    let errors = server.fails(CONFLICT, "cache remove default --accept-loss");
+    assert!(errors.contains("still has nodes"), "{errors}");
+    server.fails(NOT_FOUND, "cache remove qeue --accept-loss");
     assert_eq!(lengths(), ":0 :2 :2 :0 :2 +OK :2");
 
     let report = server.json(&format!("{restore} --match cart:* --db 0"));

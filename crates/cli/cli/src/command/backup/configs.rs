@@ -4,6 +4,7 @@ use super::{age::Identity, failure, is_standard_stream, open};
 use crate::{
     command::config::archive::write_export,
     options::NamespaceOption,
+    output,
     problem::{Exit, Failure},
 };
 use config::Entry;
@@ -17,6 +18,8 @@ use std::{
 };
 
 const NOT_EXPORTED: &str = "nothing was exported";
+/// Maximum number of configs that are named.
+const LISTED_CONFIGS_MAX: usize = 20;
 const ZIP_MAGIC: &[u8] = b"PK";
 
 /// Configs to take out of a backup, and the archive to write.
@@ -64,6 +67,13 @@ pub(super) fn export(args: &Args) -> Result<(), Failure> {
             let next = "export them in several parts, with --group or --contains";
             Failure::usage(NOT_EXPORTED, error.to_string(), next)
         })?;
+    let mut lines = vec![format!("matching configs in the backup: {}", found.count)];
+    let listed = selected().take(LISTED_CONFIGS_MAX);
+    lines.extend(listed.map(|entry| format!("  {}/{}", entry.key.group, entry.key.data_id)));
+    if found.count > LISTED_CONFIGS_MAX {
+        lines.push(format!("  and {} more", found.count - LISTED_CONFIGS_MAX));
+    }
+    output::message(&lines.join("\n"));
     write_export(&args.archive, &archive::pack(&files))
 }
 

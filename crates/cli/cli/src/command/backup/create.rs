@@ -33,6 +33,21 @@ fn incomplete(error: &BackupError) -> Failure {
     Failure::new(Exit::Unavailable, "incomplete", "no backup was written", error.to_string(), next)
 }
 
+/// Names the cache that is down or has lost its nodes, and the ways to a backup without it.
+fn name_cache(failure: Failure, cache: &str, has_others: bool) -> Failure {
+    if failure.code() != "incomplete" && failure.exit != Exit::NotFound {
+        return failure;
+    }
+    let others = if has_others { ", and --cache NAME only the named caches" } else { "" };
+    let next = format!(
+        "see `trine cache info --cache {cache}`, and repeat the command; --no-keys saves all but \
+         the keys{others}. If its nodes are gone for good, run \
+         `trine cache remove {cache} --accept-loss`"
+    );
+    let detail = format!("the keys of the cache {cache} cannot be read, so no backup was written");
+    failure.with_detail(&detail).with_next(&next)
+}
+
 impl<'a> Backup<'a> {
     pub(super) fn new(client: &'a Client, file: &'a Path, target: &'a mut Sink) -> Self {
         let (decoder, key_writer, header) = Default::default();
@@ -59,15 +74,8 @@ impl<'a> Backup<'a> {
         if !caches.is_empty() {
             self.decoder.finish_state().map_err(|error| incomplete(&error))?;
             for cache in caches {
-                let others =
-                    if caches.len() > 1 { ", and --cache only the named caches" } else { "" };
-                let next = format!(
-                    "see `trine cache info`, and repeat the command; --no-keys saves all but the keys{others}"
-                );
-                self.save_cache(cache).await.map_err(|failure| match failure.code() {
-                    "incomplete" => failure.with_next(&next),
-                    _ => failure,
-                })?;
+                let saved = self.save_cache(cache).await;
+                saved.map_err(|failure| name_cache(failure, cache, caches.len() > 1))?;
             }
             self.write_keys(&KeyPart::Last)?;
         }

@@ -33,8 +33,10 @@ pub(crate) fn choose(
     let only = caches.first().filter(|_| caches.len() == 1).map(String::as_str);
     let name = named.or(only).or(default).filter(|name| caches.contains(*name));
     name.map(str::to_owned).ok_or_else(|| {
-        let why =
-            format!("the caches of the {place} are: {}", Vec::from_iter(caches.clone()).join(", "));
+        let names = Vec::from_iter(caches.clone()).join(", ");
+        let unknown =
+            named.map_or(String::new(), |name| format!("the {place} has no cache {name}; "));
+        let why = format!("{unknown}the caches of the {place} are: {names}");
         Failure::usage(what, why, format!("name one of them with {flag}"))
     })
 }

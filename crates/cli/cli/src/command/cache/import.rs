@@ -31,9 +31,6 @@ use std::{
 };
 use target::Offer;
 
-/// The cache that is used without `--cache`, if there are several.
-const DEFAULT_CACHE: &str = "default";
-
 /// The keys to import, and their destination.
 #[derive(clap::Args, Debug)]
 pub(crate) struct Args {
@@ -98,7 +95,7 @@ pub(super) async fn run(
     }
     let running = owners::running(client, NOT_IMPORTED).await?;
     let (named, place) = (client.cache(), ("cluster", "--cache"));
-    let cache = &owners::choose(&running, named, Some(DEFAULT_CACHE), place, NOT_IMPORTED)?;
+    let cache = &owners::choose(&running, named, None, place, NOT_IMPORTED)?;
     let id = u64::from_le_bytes(random()?);
     let memory = MemoryLimit::new(args.skip_size_check);
     let (offer, source_lead_ms) = match &source {

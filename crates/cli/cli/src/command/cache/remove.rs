@@ -34,9 +34,8 @@ pub(super) async fn run(client: &Client, name: &str) -> Result<(), Failure> {
         if Instant::now() > deadline {
             return Err(timed_out(is_accepted));
         }
-        if !is_accepted {
-            is_accepted = accept_loss(client, name).await?;
-        }
+        // The server decides at each request whether it can remove the cache yet.
+        is_accepted = accept_loss(client, name).await?;
         sleep(POLL_INTERVAL).await;
     }
     let result = serde_json::json!({ "cache": name, "removed": true });
@@ -84,7 +83,7 @@ async fn accept_loss(client: &Client, name: &str) -> Result<bool, Failure> {
 fn timed_out(is_accepted: bool) -> Failure {
     let why = if is_accepted {
         "the upgrade is not finalized, a member has not been heard from, or the log accepts no \
-         entries; the node keeps trying"
+         entries"
     } else {
         "none of its shards counts as failed yet"
     };

@@ -5,7 +5,7 @@ mod service;
 
 use super::{
     service::ServiceArgs,
-    shared::{event_table, similar},
+    shared::{event_table, known_cache, similar},
 };
 use crate::{
     client::{Call, Client},
@@ -89,6 +89,11 @@ pub(crate) enum Target {
 }
 
 pub(crate) async fn run(client: &Client, format: Format, target: Target) -> Result<(), Failure> {
+    if let Target::Key { cache, .. } | Target::Slot { cache, .. } = &target
+        && cache.cache.is_none()
+    {
+        known_cache::note_default(client).await;
+    }
     let call = match &target {
         Target::Service(args) => return service::run(client, format, args).await,
         Target::Instance { service, address, cluster, scope, past, consistency } => {

@@ -77,7 +77,7 @@ fn cache_without_nodes_is_told_how_to_be_removed() {
     let found = warnings::shards::of_shards(NodeId(1), &view, &cluster, false);
     let down = found.iter().find(|it| it.kind == WarningKind::ShardDown).expect("reported");
     assert!(down.text.contains("remove the cache"), "{}", down.text);
-    assert_eq!(down.command, "trine cache promote 0 --accept-loss");
+    assert_eq!(down.command, "trine cache remove default --accept-loss");
 }
 
 #[test]

@@ -179,7 +179,7 @@ impl Layout<'_> {
                 "all nodes of its cache were removed: add them again with their `cache*` \
                  directories, or remove the cache with all its keys"
                     .to_owned(),
-                format!("trine cache promote {id} --accept-loss"),
+                format!("trine cache remove {} --accept-loss", shard.cache),
             ),
             Some(awaited) if awaited.is_empty() => (
                 format!(

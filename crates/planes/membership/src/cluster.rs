@@ -160,14 +160,19 @@ impl Cluster {
             links_are_old: true,
             outputs: VecDeque::new(),
         };
-        let founds_alone = cluster.settings.is_alone() && cluster.settings.founding.may_found();
-        if cluster.identity.formation == Formation::Fresh && founds_alone {
-            cluster.found_alone();
-        }
-        if cluster.identity.formation != Formation::Fresh {
-            cluster.persist();
-        }
+        cluster.settle_formation();
         Ok(cluster)
+    }
+
+    /// Founds a cluster if the node needs no other for that, and persists any cluster that it has.
+    fn settle_formation(&mut self) {
+        let founds_alone = self.settings.is_alone() && self.settings.founding.may_found();
+        if self.identity.formation == Formation::Fresh && founds_alone {
+            self.found_alone();
+        }
+        if self.identity.formation != Formation::Fresh {
+            self.persist();
+        }
     }
 
     pub fn step(&mut self, now: Now, input: Input) {

@@ -43,6 +43,7 @@ pub(super) async fn show_during<T>(
         std::future::pending::<Infallible>().await
     };
     tokio::select! {
+        biased;
         result = import => result,
         never = follow => match never {},
     }

@@ -28,6 +28,7 @@ const TREES: &[&str] = &[
     "tests/proofs.md",
     "tests/applications/README.md",
     "tests/conformance/README.md",
+    "tests/conformance/cache/redis-units.txt",
     "tests/platforms/README.md",
     "crates/edges/nacos/apis.txt",
     "crates/lab/lab/comparison.json",

@@ -13,7 +13,7 @@ use base::{Duration, Instant};
 use bytes::{Bytes, BytesMut};
 use edge::{BatchPiece, BatchResult, ExportPart, ExportRequest, ExportScope, KeysRefusal};
 use keyspace::{
-    Arguments, ClientId, Database, Keyspace, Library, LogReader, SlotWriter, read_command,
+    Arguments, ClientId, Database, Keyspace, Library, LogError, LogReader, SlotWriter, read_command,
 };
 use slots::SlotSet;
 use std::collections::{BTreeMap, BTreeSet};
@@ -346,9 +346,7 @@ impl Store {
         }
         let keyspace = &mut self.state.keyspace;
         let result = match keyspace.check_memory() {
-            Ok(()) => LogReader::default()
-                .apply(keyspace, commands)
-                .map_err(|it| KeysRefusal::Failed(it.to_string())),
+            Ok(()) => LogReader::default().apply(keyspace, commands).map_err(|it| refusal(&it)),
             Err(_) => Err(KeysRefusal::Full("memory")),
         };
         // A client that waits in `BLPOP` takes an element of the batch.
@@ -358,6 +356,14 @@ impl Store {
         self.state.report_changes(ClientId::default());
         self.deliver();
         result.map(drop)
+    }
+}
+
+/// A command that builds a large string checks the memory again, also within a batch.
+fn refusal(error: &LogError) -> KeysRefusal {
+    match error {
+        LogError::Refused { error, .. } if error.starts_with("OOM ") => KeysRefusal::Full("memory"),
+        _ => KeysRefusal::Failed(error.to_string()),
     }
 }
 

@@ -83,6 +83,14 @@ fn refused_batch_changes_nothing() {
 }
 
 #[test]
+fn string_above_the_memory_limit_is_refused_as_full() {
+    let mut store = store();
+    store.limit_memory(2 << 20, EvictionPolicy::NoEviction);
+    let append = format!("APPEND a {}", "x".repeat(1 << 20));
+    assert_eq!(import(&mut store, &[append.as_str(); 4]), Err(KeysRefusal::Full("memory")));
+}
+
+#[test]
 fn value_that_is_exported_whole_can_be_imported() {
     let [mut source, mut target] = [store(), store()];
     let key = "k".repeat(4096);

@@ -121,7 +121,7 @@ fn commands_cover_stores_of_all_nodes() {
     expect(&second, "cache expire b 2h", &["there is no key b"]);
     expect(&second, "cache set b blue", &["stored"]);
     expect(&second, "cache delete b", &["deleted"]);
-    expect(&second, "cache delete b", &["nothing to delete"]);
+    expect(&second, "cache delete b", &["nothing was deleted"]);
 
     assert_eq!(all[3].ask(&["cluster", "failover", "takeover"]), "OK");
     let failover =

@@ -25,7 +25,7 @@ const REFUSED_BY_SHARDS: [(&str, &[&str]); 2] = [
 /// remove keys.
 const HARMLESS: &str = "acks balance zone replace-after node-timeout max-memory eviction max-key-size events replica-of answer-as-cluster scripts \
     script-time-limit primary-user primary-password-file bus-port bus-allow announce-ip announce-hostname announce-port announce-bus-port endpoint \
-    anonymous-from proxy-protocol-from";
+    anonymous-from proxy-protocol-from default-user";
 
 #[test]
 fn each_setting_of_the_cache_is_tested_or_harmless() {

@@ -68,7 +68,7 @@ cache:
   enabled: false
   # Choose `single` for a new cache that fits in one pod: any Redis client can then use the Service as one server.
   # `auto` shards the keys. Its clients need support for Redis Cluster, and must reach the addresses of the pods.
-  # It is the default so that existing installations keep their mode; see docs/operate/cache/README.md#change-the-mode.
+  # It is the default so that existing installations keep their mode; see docs/operate/cache/README.md#change-the-caches-mode.
   mode: auto
   # Stores of each node in `auto` mode, on the ports from 6379 on. The first start fixes the number of shards.
   stores: 2

@@ -217,7 +217,9 @@ impl WarningKind {
             Self::Unknown(_) => (Warning, Unscraped, "operate/monitor.md"),
             Self::CacheAnonymous | Self::CacheShared => (Info, Never, "operate/cache/security.md"),
             Self::CacheLoading => (Info, Never, "operate/runbooks/shard-down.md"),
-            Self::CacheOnOneNode => (Info, Unscraped, "operate/cache/README.md#change-the-mode"),
+            Self::CacheOnOneNode => {
+                (Info, Unscraped, "operate/cache/README.md#change-the-caches-mode")
+            }
             Self::CacheSettingsDiffer
             | Self::HotSlot
             | Self::NoFailover

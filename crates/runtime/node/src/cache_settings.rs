@@ -6,7 +6,7 @@
 //! refusal changes nothing.
 //!
 //! An operator who wants to give keys up moves their files away.
-//! `docs/operate/cache/README.md#change-the-mode` lists all changes.
+//! `docs/operate/cache/README.md#change-the-caches-mode` lists all changes.
 
 use crate::{Halt, Settings, planes::Planes};
 use base::NodeId;

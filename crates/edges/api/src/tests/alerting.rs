@@ -24,7 +24,9 @@ fn read_runbook(link: &str) -> String {
     };
     let text = read(&format!("docs/{page}"));
     let heading = format!("{}\n", anchor.replace('-', " "));
-    let section = text.split("\n## ").find(|section| section.to_lowercase().starts_with(&heading));
+    let section = text
+        .split("\n## ")
+        .find(|section| section.to_lowercase().replace('\'', "").starts_with(&heading));
     section.unwrap_or_else(|| panic!("{page} has no section {anchor}")).to_owned()
 }
 

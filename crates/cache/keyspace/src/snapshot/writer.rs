@@ -153,6 +153,7 @@ fn write_entry(
     });
     let has_more = match entry.value {
         Stored::Object(Value::Text(text)) => write_text(file, text.bytes(), &mut cursor),
+        Stored::Bytes(text) => write_text(file, text, &mut cursor),
         _ => entry.value.write_part(form, &mut cursor, file.output()),
     };
     has_more.then_some(cursor)

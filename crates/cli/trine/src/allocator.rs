@@ -31,6 +31,9 @@ pub fn set_up() -> io::Result<()> {
     mimalloc::option_set(mimalloc::sys::mi_option_remap_threshold, ARENA_BLOCK_KIB_MAX);
     mimalloc::option_set(mimalloc::sys::mi_option_purge_delay, FALLBACK_PURGE_DELAY_MS);
     mimalloc::option_set(mimalloc::sys::mi_option_page_max_reclaim, RECLAIMED_PAGES_MAX);
+    // Nobody reads the statistics, and merging them takes longer than a step of the node.
+    mimalloc::option_set(mimalloc::sys::mi_option_stats_merge_on_collect, 0);
+    mimalloc::option_set(mimalloc::sys::mi_option_stats_merge_threshold, 0);
     let purger = thread::Builder::new().name("purge".to_owned()).spawn(purge_forever)?;
     server::set_purge_thread(purger.thread().clone());
     Ok(())

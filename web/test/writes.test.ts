@@ -212,6 +212,35 @@ test('new config with a name that is taken is refused', async () => {
   await alert('taken in public already exists')
 })
 
+test.each(['user-create', 'namespace-create', 'service-create'])(
+  '%s keeps what has its name, at a node that ignores the condition',
+  async (kind) => {
+    const write = named(WRITES[kind])
+    const { calls, shown } = write.colleague!
+    await call(calls, bob)
+    const before = await stateOf(write.result[0])
+    await fillForm(write)
+    passWrite = (route) => {
+      const headers = route.request().headers()
+      delete headers['if-none-match']
+      return route.continue({ headers })
+    }
+    await button(write.button).click()
+    await alert(shown![0])
+    passWrite = undefined
+    expect(await stateOf(write.result[0])).toEqual(before)
+    await button('Cancel').click()
+  },
+)
+
+test('namespace that only has contents can be created', async () => {
+  await cluster.call('PUT', 'v1/configs/first?namespace=implied', 'a=1')
+  await expectResult(['namespaces/implied', { implicit: true }])
+  await fillForm({ ...WRITES['namespace-create'], fields: { ID: 'implied', Name: 'Mine' } })
+  await button('Create').click()
+  await expectResult(['namespaces/implied', { name: 'Mine' }])
+})
+
 test('slow double click does not undo its own write', async () => {
   await cluster.call('POST', 'v1/services/toggled/instances', { ip: '127.0.0.1', port: 80, metadata: LASTING })
   await openPlace(tab, ['/service/DEFAULT_GROUP/toggled', '127.0.0.1:80', 'Disable'])

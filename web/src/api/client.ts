@@ -36,6 +36,8 @@ export type Condition = (
 ) & {
   /** Names the object, for routes whose path does not. */
   object?: string
+  /** Throws the conflict if a read shows it before the write. */
+  check?: () => Promise<void>
   /** Reads what has changed, after the server has rejected the condition. */
   explain?: (isRepeat: boolean) => Promise<RequestError>
 }

@@ -17,6 +17,8 @@ export interface Subject<State> {
   /** Value for `If-Match`. `undefined` if the object that the route names does not exist. */
   version: (state: State) => string | number | undefined
   facts: (state: State) => Fact[]
+  /** Whether the object exists only through its contents, so that it can still be created. */
+  isImplicit?: (state: State) => boolean
 }
 
 interface Difference {
@@ -82,14 +84,15 @@ export class Seen<State> {
     const version = this.state === undefined ? undefined : this.subject.version(this.state)
     const explain = async (isRepeat: boolean) => this.#conflict(await this.subject.read(), isRepeat)
     const object = this.subject.name()
-    return version === undefined ? { isNew: true, object, explain } : { version, object, explain }
+    if (version !== undefined) return { version, object, explain }
+    return { isNew: true, object, explain, check: () => this.checkIsNew() }
   }
 
-  /** Reports a taken name before the user writes a text or a note for it. The condition of the write still decides. */
+  /** Reports a taken name. `write` does so too, but only after the user has written a text or a note for it. */
   async checkIsNew() {
     // A user may be allowed to create an object, but not to read it.
     const now = this.state === undefined ? await this.subject.read().catch(() => undefined) : undefined
-    if (now !== undefined) throw this.#conflict(now, false)
+    if (now !== undefined && !this.subject.isImplicit?.(now)) throw this.#conflict(now, false)
   }
 
   isGone = async () => (await this.subject.read()) === undefined

@@ -135,6 +135,7 @@ export const lockSubject = (name: string): Subject<Lock> => ({
 export const namespaceSubject = (id: string): Subject<Namespace> => ({
   name: () => t('name.namespace', { name: id }),
   read: () => readLatest(path`v1/namespaces/${id}`),
+  isImplicit: ({ implicit = false }) => implicit,
   version: ({ etag }) => etag,
   facts: (namespace) =>
     facts(

@@ -32,6 +32,8 @@ export async function write<Reply = unknown>(method: Method, path: string, optio
   const key = JSON.stringify([where, namespace, group, cache, db, options.condition.object])
   hasClickWritten = true
   try {
+    // A node of 0.4.0 ignores `If-None-Match`, and `isDone` would take an older object for the new one.
+    await options.condition.check?.()
     const response = await send(method, path, options)
     const text = await response.text().catch((error) => Promise.reject(unreachable(where, error)))
     unconfirmed.delete(key)

@@ -15,8 +15,6 @@
 
   async function create(group: string, name: string) {
     const seen = new Seen(serviceSubject(namespace, group, name))
-    // Otherwise, `isDone` would take an older service for this one.
-    await seen.checkIsNew()
     await write('PUT', path`v1/services/${name}`, {
       query: { namespace, group },
       condition: seen.condition,

@@ -497,6 +497,10 @@ pub(crate) static ROUTES: &[Route] = &[
     light(Method::GET, "/v1/caches", op::cache::list::parse)
         .summary("List the caches with their modes and nodes")
         .returns::<List<api_types::Cache>>(),
+    light(Method::DELETE, "/v1/caches/{}", op::cache::delete::parse)
+        .summary("Remove a cache whose nodes have all been removed from the cluster")
+        .query("accept_loss=true")
+        .returns::<WriteResult>(),
     light(Method::GET, "/v1/cache", op::cache::status::parse)
         .summary("Show the numbers and stores of the cache")
         .returns::<CacheStatus>(),

@@ -121,6 +121,7 @@ fn of_shards(request: &shards::Request) -> Option<Event> {
     Some(match request {
         R::HandOver { shard, .. } => of_shard("cache.failover", shard),
         R::AcceptLoss(shard) => of_shard("cache.accept_loss", shard),
+        R::RemoveCache(cache) => Event::new(Category::Cache, "cache.remove", cache),
         R::AcknowledgeLoss(shard, _) => of_shard("cache.acknowledge_loss", shard),
         R::Move { slots: (first, last), to } => {
             of_shard("cache.move", to).with(format_args!("slots {first}-{last}"))

@@ -98,6 +98,7 @@ pub use order::{
 };
 pub use planner::{Action, Reason, Step};
 pub use publications::{PUBLISHED_BYTES_MAX, Publication};
+pub use removal::RemovalRefusal;
 pub use request::{Refusal, Reply, Request};
 pub use shards::{Settings, Shards};
 pub use statistics::{HOT_KEY_BYTES_MAX, HotSlot, LISTED_SLOTS_MAX, Load, SlotLoad};

@@ -1,25 +1,59 @@
 //! The removal of a cache whose nodes have all left the cluster.
 //!
-//! Only an operator can decide it, with [`crate::Request::AcceptLoss`]. The planner cannot tell
+//! Only an operator can decide it, with [`crate::Request::RemoveCache`]. The planner cannot tell
 //! such a cache from one whose nodes are about to return with new ids and their old files, as after
 //! `trine cluster recover`. They need the lineages in the map to get their keys back (`rejoin.rs`).
+//!
+//! The asked node checks the members, because only gossip knows the cache of a node that has no
+//! store in a shard. The entry then checks that no store has joined a shard since. A node that
+//! returns in between has therefore either stopped the removal, or acknowledged no write.
 
-use crate::{Command, Lineage, Map, Shards, command::Rejection, shards::Peer};
-use base::LogIndex;
+use crate::{Command, Lineage, Map, Output, Reply, Shards, command::Rejection};
+use base::{ConnectionId, LogIndex, NodeId, RequestId};
 use std::{collections::BTreeSet, sync::Arc};
 
+/// Reason why a cache was not removed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RemovalRefusal {
+    /// The cache does not exist, or runs outside the map. Such a cache ends with its last node.
+    NotInMap,
+    /// A member has a store of the cache. It may be down.
+    HasNodes,
+    /// Gossip has no record of this member, so it may have a store of the cache.
+    UnknownMember(NodeId),
+    /// The cache has changed between the request and its entry.
+    Changed,
+}
+
 impl Shards {
-    /// The entry that removes a cache, unless a member has or may have a store of it.
-    pub(crate) fn removal_of(&self, cache: &Arc<str>) -> Option<Command> {
-        let mut placed = self.map.shards_of(cache).flat_map(|(_, shard)| &shard.stores);
-        let may_run_it = |peer: &Peer| {
-            peer.generation.is_none()
-                || peer.announcement.stores.as_ref().is_some_and(|stores| stores.cache == *cache)
+    /// Refuses the request, or proposes its entry, whose outcome is then the reply.
+    pub(crate) fn request_removal(&mut self, to: ConnectionId, id: RequestId, cache: Arc<str>) {
+        let output = match self.check_abandoned(&cache) {
+            Ok(()) => {
+                let command = Command::RemoveCache { cache, seen: self.map.version };
+                Output::Propose { to, id, command }
+            }
+            Err(why) => Output::Reply { to, id, reply: Reply::Removal(Err(why)) },
         };
-        let mut members = self.peers.iter().filter(|(id, _)| !self.members.removed.contains(id));
-        let is_abandoned = placed.all(|store| self.members.removed.contains(&store.node))
-            && !members.any(|(_, peer)| may_run_it(peer));
-        is_abandoned.then(|| Command::RemoveCache { cache: cache.clone(), seen: self.map.version })
+        self.outputs.push_back(output);
+    }
+
+    /// Fails if a member has or may have a store of the cache.
+    fn check_abandoned(&self, cache: &Arc<str>) -> Result<(), RemovalRefusal> {
+        if !self.map.caches.contains_key(cache) || self.members.has_standalone_cache {
+            return Err(RemovalRefusal::NotInMap);
+        }
+        let is_member = |node: &NodeId| !self.members.removed.contains(node);
+        let members = || self.peers.iter().filter(|(id, _)| is_member(id));
+        let mut placed = self.map.shards_of(cache).flat_map(|(_, shard)| &shard.stores);
+        let mut announced = members().flat_map(|(_, peer)| &peer.announcement.stores);
+        if placed.any(|store| is_member(&store.node)) || announced.any(|it| it.cache == *cache) {
+            return Err(RemovalRefusal::HasNodes);
+        }
+        match members().find(|(_, peer)| peer.generation.is_none()) {
+            Some((id, _)) => Err(RemovalRefusal::UnknownMember(*id)),
+            None => Ok(()),
+        }
     }
 }
 

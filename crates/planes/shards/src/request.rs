@@ -1,11 +1,15 @@
-//! Requests of operators. Any node answers them at once; the view then shows the effect.
+//! Requests of operators. Any node answers them at once; the view then shows the effect. Only the
+//! removal of a cache waits for the log (`removal.rs`).
 
 use crate::{
-    Action, Command, Epoch, MOVE_SLOTS_MAX, Move, Purpose, ShardId, Shards, SlotLoad, Step,
-    StoreName, election::Election, message::Body,
+    Action, Command, Epoch, MOVE_SLOTS_MAX, Move, Purpose, RemovalRefusal, ShardId, Shards,
+    SlotLoad, Step, StoreName, election::Election, message::Body,
 };
 use base::NodeId;
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 /// A request of an operator.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -20,8 +24,10 @@ pub enum Request {
         to: Option<StoreName>,
     },
     /// Promote the best store that answers, although only a silent store can have all keys of the
-    /// failed shard. If its cache has no node left, remove that cache.
+    /// failed shard.
     AcceptLoss(ShardId),
+    /// Remove the cache with this name, if it has no node left. The reply waits for the entry.
+    RemoveCache(Arc<str>),
     /// End the warning about the losses of a shard up to an epoch, or else about the oldest one: a
     /// store may be waiting to set the keys of the next loss aside. The caller repeats this with
     /// the returned epoch until the map shows it.
@@ -63,7 +69,9 @@ pub enum Reply {
     Begun(Epoch),
     /// Nothing has changed.
     Refused(Refusal),
-    /// Outcome of an entry. No client waits for one.
+    /// Reply to `RemoveCache`.
+    Removal(Result<(), RemovalRefusal>),
+    /// Outcome of any other entry. No client waits for one.
     Applied,
 }
 
@@ -125,8 +133,8 @@ enum Change {
 type Decision = Result<(Epoch, Option<Change>), Refusal>;
 
 impl Shards {
-    /// Whether the request would have an effect now. A repetition that only follows the progress
-    /// has none.
+    /// Whether the request would begin a change now. A repetition that only follows the progress
+    /// begins none. Nor does [`Request::RemoveCache`], which is an ordinary write.
     ///
     /// # Errors
     /// If it would be refused.
@@ -162,7 +170,9 @@ impl Shards {
 
     fn decide_request(&self, request: &Request) -> Decision {
         match *request {
-            Request::Plan | Request::Loads => Ok((self.map.version, None)),
+            Request::Plan | Request::Loads | Request::RemoveCache(_) => {
+                Ok((self.map.version, None))
+            }
             Request::Move { slots, to } => self.request_move(slots, to),
             Request::Drain { node, is_draining } => self.drain(node, is_draining),
             Request::HandOver { shard, to } => self.request_handover(shard, to),
@@ -251,7 +261,6 @@ impl Shards {
         if !self.view.has_failed(id) {
             return Err(Refusal::Working(id));
         }
-        let change = self.removal_of(&shard.cache).map_or(Change::AcceptLoss(id), Change::Propose);
-        Ok((shard.epoch, Some(change)))
+        Ok((shard.epoch, Some(Change::AcceptLoss(id))))
     }
 }

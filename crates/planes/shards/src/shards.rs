@@ -2,8 +2,8 @@
 //! follows from it.
 
 use crate::{
-    Command, Effect, Input, Map, Members, NodeStores, NodeView, Notice, Output, Reply, Request,
-    SILENCE, ShardId, View,
+    Command, Effect, Input, Map, Members, NodeStores, NodeView, Notice, Output, RemovalRefusal,
+    Reply, Request, SILENCE, ShardId, View,
     announcement::{Announcement, Failures},
     election::Election,
     evacuation::Evacuation,
@@ -209,6 +209,9 @@ impl Shards {
             Input::Load(store, load) => self.report_load(store, load),
             Input::Promotion(store, it) => return self.note_promotion_event(store, it),
             Input::Publish(store, publications) => return self.publish(store, publications),
+            Input::Request { from, id, request: Request::RemoveCache(cache) } => {
+                self.request_removal(from, id, cache);
+            }
             Input::Request { from, id, request } => {
                 let reply = self.answer(request.clone());
                 if let (Request::HandOver { shard, to }, Reply::Begun(_)) = (request, &reply) {
@@ -233,9 +236,15 @@ impl Shards {
     /// Applies a committed entry. [`Input::Applied`] must follow.
     pub fn apply(&mut self, index: LogIndex, command: Command) -> plane::Applied<Reply> {
         let before: Vec<ShardId> = self.applied.shards.keys().copied().collect();
+        let is_removal = matches!(command, Command::RemoveCache { .. });
         let has_changed = self.applied.apply(index, command);
         let rows = if has_changed { self.applied.rows_of(index, &before) } else { Vec::new() };
-        plane::Applied { outcome: Reply::Applied, rows }
+        let outcome = if is_removal {
+            Reply::Removal(has_changed.then_some(()).ok_or(RemovalRefusal::Changed))
+        } else {
+            Reply::Applied
+        };
+        plane::Applied { outcome, rows }
     }
 
     /// Next output, in order.

@@ -140,10 +140,11 @@ impl Node {
     }
 
     /// The shards propose their entries by themselves, often on another node. So the record of a
-    /// change is committed first, and `Node::reply` then passes the request on.
+    /// change is committed first, and `Node::reply` then passes the request on. Only the removal
+    /// of a cache is proposed for its client, so its entry carries the record.
     fn request_shards(&mut self, waiter: Waiter, request: shards::Request) {
         let Waiter { to, id } = waiter;
-        if self.audited.contains(waiter) {
+        if self.audited.contains(waiter) && !matches!(request, shards::Request::RemoveCache(_)) {
             match self.planes.shards.has_effect(&request) {
                 Ok(true) => {
                     self.audited.hold(waiter, request);

@@ -104,8 +104,7 @@ pub(crate) enum Verb {
         #[arg(long)]
         cancel: bool,
     },
-    /// Give a shard without a primary to the best store that answers, although it may lack
-    /// writes; if all nodes of its cache were removed, remove that cache
+    /// Give a shard without a primary to the best store that answers, although it may lack writes
     Promote {
         /// Number of the shard, as shown by `trine cache shards`
         shard: u16,
@@ -205,7 +204,7 @@ pub(crate) async fn run(global: &GlobalOptions, client: Client, args: Args) -> R
         Verb::Move { slots, to } => moves::move_slots(client, slots, to).await?,
         Verb::Drain { node, cancel } => moves::run_drain(client, &node, cancel).await?,
         Verb::Promote { shard, .. } => shards::promote(client, shard).await?,
-        Verb::Remove { name, .. } => Box::pin(remove::run(client, &name)).await?,
+        Verb::Remove { name, .. } => remove::run(client, &name).await?,
         Verb::AcknowledgeLoss { shard } => shards::acknowledge_loss(client, shard).await?,
         Verb::Adopt => switch::run(client, "adopt").await?,
         Verb::Release => switch::run(client, "release").await?,

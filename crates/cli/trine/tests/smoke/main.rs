@@ -5,6 +5,7 @@
 mod audit_log;
 mod cache_import;
 mod cache_keys;
+mod cache_removal;
 mod conditions;
 mod config_archives;
 mod environments;

@@ -6,6 +6,7 @@
 
 pub(crate) mod backup;
 pub(crate) mod choice;
+pub(crate) mod delete;
 pub(crate) mod explain;
 pub(crate) mod hot;
 pub(crate) mod key;

@@ -22,6 +22,7 @@ const fn path(
 }
 
 const PATH: &[PathParameter] = &[
+    path("caches", "cache", "Name of the cache", "queue"),
     path("change-requests", "id", "Number of the change request", "1"),
     path("config-changes", "revision", "Revision of the publish or the approval", "12"),
     path("configs", "data_id", "Data id of the config", "app"),

@@ -3,7 +3,7 @@
 use base::{LogIndex, NodeId};
 use shards::{
     Acks, Action, Cause, EndedMove, HotSlot, Map, Move, NodeStores, NodeView, Policy, Primary,
-    Purpose, Reason, Refusal, Reply, SLOTS, Shard, Step, StoreName, View,
+    Purpose, Reason, Refusal, RemovalRefusal, Reply, SLOTS, Shard, Step, StoreName, View,
 };
 use std::sync::Arc;
 
@@ -148,6 +148,11 @@ pub(super) fn answer(text: &str) -> edge::Reply {
         "too few nodes" => Reply::Refused(Refusal::TooFewNodes),
         "begun" => Reply::Begun(LogIndex(3)),
         "unknown" => Reply::Refused(Refusal::UnknownShard(9)),
+        "removed" => Reply::Removal(Ok(())),
+        "not in map" => Reply::Removal(Err(RemovalRefusal::NotInMap)),
+        "has nodes" => Reply::Removal(Err(RemovalRefusal::HasNodes)),
+        "unknown member" => Reply::Removal(Err(RemovalRefusal::UnknownMember(NodeId(3)))),
+        "changed" => Reply::Removal(Err(RemovalRefusal::Changed)),
         "no leader" => Reply::Refused(Refusal::NoLeader),
         "failed" => Reply::Refused(Refusal::Failed(0)),
         "no successor" => Reply::Refused(Refusal::NoSuccessor(0)),

@@ -49,6 +49,7 @@ fn success(request: &Request) -> &'static str {
         Request::Cluster(_) => "removed",
         Request::Shards(shards::Request::Plan) => "shards steps",
         Request::Shards(shards::Request::Loads) => "shards loads",
+        Request::Shards(shards::Request::RemoveCache(_)) => "shards removed",
         Request::Shards(_) => "shards begun",
         Request::Lock(lock::Request::Acquire { .. }) => "granted",
         Request::Lock(lock::Request::Renew { .. }) => "renewed",

@@ -757,6 +757,7 @@ testkit::scripts! {
         cache_cluster
         cache_explain
         cache_keys
+        cache_removal
         cache_shards
         cluster
         conditions

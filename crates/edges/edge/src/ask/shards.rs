@@ -3,8 +3,8 @@
 use super::{Failure, unavailable};
 use crate::Request::Shards as wrap;
 use base::NodeId;
-use shards::{Epoch, Refusal, Reply, Request, ShardId, SlotLoad, Step, StoreName};
-use std::collections::BTreeMap;
+use shards::{Epoch, Refusal, RemovalRefusal, Reply, Request, ShardId, SlotLoad, Step, StoreName};
+use std::{collections::BTreeMap, sync::Arc};
 
 requests! {
     Plan {} -> Vec<Step> { Reply::Plan(steps) => steps }
@@ -21,6 +21,8 @@ requests! {
         { Reply::Begun(version) => Ok(version), Reply::Refused(why) => Err(why) }
     AcceptLoss { shard: ShardId } [Request::AcceptLoss(shard)] -> Result<Epoch, Refusal>
         { Reply::Begun(epoch) => Ok(epoch), Reply::Refused(why) => Err(why) }
+    RemoveCache { cache: Arc<str> } [Request::RemoveCache(cache)] -> Result<(), RemovalRefusal>
+        { Reply::Removal(outcome) => outcome }
 }
 
 type Answer<T> = T;

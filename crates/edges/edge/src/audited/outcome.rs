@@ -15,6 +15,7 @@ impl Reply {
             Self::Cluster(membership::Reply::Outcome(outcome)) => of_cluster(outcome),
             Self::Host(reply) => of_host(reply),
             Self::Naming(naming::Reply::Done | naming::Reply::Beat { known: true, .. })
+            | Self::Shards(shards::Reply::Removal(Ok(())))
             | Self::Cluster(membership::Reply::Leads(_) | membership::Reply::AlreadyFinalized) => {
                 Outcome::Ok
             }
@@ -33,7 +34,9 @@ impl Reply {
             | Self::Access(access::Reply::Refused(_))
             | Self::Naming(naming::Reply::Refused(_) | naming::Reply::Beat { known: false, .. })
             | Self::Cluster(membership::Reply::Refused(_))
-            | Self::Shards(shards::Reply::Refused(_)) => Outcome::Failed,
+            | Self::Shards(shards::Reply::Refused(_) | shards::Reply::Removal(Err(_))) => {
+                Outcome::Failed
+            }
             _ => Outcome::Unknown,
         }
     }

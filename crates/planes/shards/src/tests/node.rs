@@ -6,7 +6,8 @@ use super::{
     world::{Event, World},
 };
 use crate::{
-    Effect, Input, Member, Members, Output, Settings, Shards, StoreName, announcement::Announcement,
+    Effect, Input, Member, Members, Output, RemovalRefusal, Reply, Settings, Shards, StoreName,
+    announcement::Announcement,
 };
 use base::{Duration, HybridTime, Instant, LogIndex, NodeId, Now, Row};
 use std::{collections::BTreeMap, mem};
@@ -52,6 +53,8 @@ pub struct Node {
     pub members: Members,
     last_seen: BTreeMap<NodeId, Instant>,
     announcement: Vec<u8>,
+    /// The outcome of the last removal of a cache that it has refused or applied.
+    pub removal: Option<Result<(), RemovalRefusal>>,
     /// Real time of its next `Wake`.
     pub wake: Option<Instant>,
     /// Encoded size of all its messages.
@@ -124,7 +127,10 @@ impl World {
 
     fn carry_out(&mut self, id: NodeId, output: Output) {
         match output {
-            Output::ProposeInternal(command) => self.propose(id, command),
+            Output::ProposeInternal(command) | Output::Propose { command, .. } => {
+                self.propose(id, command);
+            }
+            Output::Reply { reply: Reply::Removal(it), .. } => self.node(id).removal = Some(it),
             Output::Publish(view) if view.map.version > LogIndex(0) => {
                 self.laws.check_map(&view.map)
             }
@@ -148,8 +154,7 @@ impl World {
             Output::Effect(Effect::YieldCache) => {}
             Output::Effect(Effect::Left) => self.crash(id, 0),
             Output::Halt(reason) => panic!("{id} halts: {reason}"),
-            Output::Propose { .. }
-            | Output::Reply { .. }
+            Output::Reply { .. }
             | Output::Publish(_)
             | Output::Event(..)
             | Output::Effect(Effect::Deliver { .. } | Effect::Notice(_)) => {}
@@ -181,7 +186,11 @@ impl World {
         let node = self.nodes.get_mut(&id).expect("a node of the world");
         let Some(plane) = &mut node.plane else { return };
         for (at, command) in self.log.iter().enumerate().skip(node.rows.len()).take(count) {
-            node.rows.push(plane.apply(LogIndex(at as u64 + 1), command.clone()).rows);
+            let applied = plane.apply(LogIndex(at as u64 + 1), command.clone());
+            node.rows.push(applied.rows);
+            if let Reply::Removal(outcome) = applied.outcome {
+                node.removal = Some(outcome);
+            }
         }
         if self.rng.below(10) > 0 {
             return self.step(id, Input::Applied);

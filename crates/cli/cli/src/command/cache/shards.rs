@@ -90,15 +90,10 @@ pub(crate) async fn acknowledge_loss(client: &Client, id: u16) -> Result<(), Fai
 pub(crate) async fn promote(client: &Client, id: u16) -> Result<(), Failure> {
     let call = Call::new(Method::POST, &["v1", "cache", "shards", &id.to_string(), "promote"]);
     let change = client.call(call.json(&ShardPromotion { accept_loss: true })).await?;
-    let why = "no store of the shard has answered, or the log accepts no entries; the node keeps \
-               trying. To remove a cache without nodes, the upgrade must be finalized";
-    match await_epoch(client, &change, why).await? {
-        Some(shard) => output::result(&shard, &outcome(&shard)),
-        None => {
-            let text = format!("shard {id} was removed; `trine cache list` shows what remains");
-            output::result(&serde_json::json!({ "id": id, "removed": true }), &text);
-        }
-    }
+    let why =
+        "no store of the shard has answered, or the log accepts no entries; the node keeps trying";
+    let shard = await_epoch(client, &change, why).await?;
+    output::result(&shard, &outcome(&shard));
     Ok(())
 }
 
@@ -130,13 +125,12 @@ async fn hand_over(client: &Client, id: u16, to: Option<String>) -> Result<Cache
     let call = Call::new(Method::POST, &["v1", "cache", "shards", &id.to_string(), "failover"]);
     let change: ShardChange = client.call(call.json(&ShardFailover { to })).await?;
     let why = "no replica has caught up in time, the primary does not answer, or the log accepts no entries";
-    let instead = match await_epoch(client, &change, why).await? {
-        Some(shard) if is_requested_handover(&change, &shard) => return Ok(shard),
-        Some(shard) => outcome(&shard),
-        None => format!("shard {id} was removed"),
-    };
+    let shard = await_epoch(client, &change, why).await?;
+    if is_requested_handover(&change, &shard) {
+        return Ok(shard);
+    }
     let what = "another change of the primary has overtaken the handover";
-    Err(Failure::new(Exit::Conflict, "conflict", what, instead, "see `trine cache shards`"))
+    Err(Failure::new(Exit::Conflict, "conflict", what, outcome(&shard), "see `trine cache shards`"))
 }
 
 fn is_requested_handover(change: &ShardChange, shard: &CacheShard) -> bool {
@@ -146,27 +140,17 @@ fn is_requested_handover(change: &ShardChange, shard: &CacheShard) -> bool {
     })
 }
 
-/// `None` if the shard does not exist. That is a 404 if its cache was the chosen or the last one.
-async fn read_shard(client: &Client, id: u16) -> Result<Option<CacheShard>, Failure> {
-    match read(client).await {
-        Ok(map) => Ok(map.shards.into_iter().find(|shard| shard.id == id)),
-        Err(failure) if failure.exit == Exit::NotFound => Ok(None),
-        Err(failure) => Err(failure),
-    }
-}
-
-/// Waits until the shard has a later epoch, or returns `None` once it is removed. `why` gives the
-/// possible reasons if neither happens.
+/// Waits until the shard has a later epoch. `why` gives the possible reasons if it gets none.
 async fn await_epoch(
     client: &Client,
     change: &ShardChange,
     why: &str,
-) -> Result<Option<CacheShard>, Failure> {
+) -> Result<CacheShard, Failure> {
     let ShardChange { shard: id, epoch, .. } = *change;
     let changed = async {
         loop {
-            let shard = read_shard(client, id).await?;
-            if shard.as_ref().is_none_or(|shard| shard.epoch > epoch) {
+            let mut shards = read(client).await?.shards.into_iter();
+            if let Some(shard) = shards.find(|shard| shard.id == id && shard.epoch > epoch) {
                 return Ok(shard);
             }
             tokio::time::sleep(POLL_INTERVAL).await;

@@ -52,7 +52,7 @@ pub(crate) fn choose(
     let chosen = match request.params.take("cache") {
         Some(name) => {
             let named = all.iter().find(|cache| *cache.name == name);
-            Some(named.ok_or_else(|| unknown(&name, &all))?)
+            Some(named.ok_or_else(|| unknown(&name, &all, "correct `--cache` (`cache=`)"))?)
         }
         None if subject == Subject::Any || all.is_empty() => None,
         None => {
@@ -130,9 +130,9 @@ fn names(all: &[Cache]) -> String {
     format!("the cluster has these caches: {}", names.join(", "))
 }
 
-fn unknown(name: &str, all: &[Cache]) -> Problem {
+pub(super) fn unknown(name: &str, all: &[Cache], next: &'static str) -> Problem {
     let what = format!("there is no cache `{name:.80}`");
-    Problem::new(404, "unknown-cache", what, names(all), "correct `--cache` (`cache=`)")
+    Problem::new(404, "unknown-cache", what, names(all), next)
 }
 
 fn ambiguous(all: &[Cache]) -> Problem {

@@ -123,8 +123,11 @@ fn can_be_secret(value: &str) -> bool {
 }
 
 pub(crate) fn names_secret(key: &str) -> bool {
-    let start = key.char_indices().nth_back(NAME_CHARS_MAX - 1).map_or(0, |(at, _)| at);
-    let (key, lower) = (&key[start..], key[start..].to_ascii_lowercase());
+    let key = name_end(key);
+    if !has_stem(key) {
+        return false;
+    }
+    let lower = key.to_ascii_lowercase();
     let segments = key.rsplit(['.', '[']).zip(lower.rsplit(['.', '[']));
     let segments = segments.map(|(written, lower)| (lower, words(written, lower)));
     let mut segments = segments.filter(|(_, words)| !words.is_empty() && *words != ["value"]);
@@ -149,6 +152,35 @@ pub(crate) fn names_secret(key: &str) -> bool {
         }
     };
     own.iter().any(is_secret_word) || GROUPS.contains(&parent)
+}
+
+fn name_end(name: &str) -> &str {
+    if name.len() <= NAME_CHARS_MAX {
+        return name;
+    }
+    name.char_indices().nth_back(NAME_CHARS_MAX - 1).map_or(name, |(at, _)| &name[at..])
+}
+
+/// Whether a name contains a part of a word that can make it secret. Most names do not, and this
+/// check costs a fraction of finding their words.
+fn has_stem(name: &str) -> bool {
+    let mut last = [0; 3];
+    name.bytes().any(|byte| {
+        last = [last[1], last[2], byte.to_ascii_lowercase()];
+        matches!(
+            &last,
+            b"pas"
+                | b"tok"
+                | b"cre"
+                | b"riz"
+                | b"key"
+                | b"alt"
+                | b"psw"
+                | [_, b'p', b'w']
+                | [_, b's', b'k']
+                | [_, _, 0x80..=0xff]
+        )
+    })
 }
 
 fn singular(word: &str) -> &str {
@@ -176,7 +208,7 @@ fn words<'a>(written: &str, lower: &'a str) -> Vec<&'a str> {
 pub(crate) fn embedded(text: &str) -> Vec<Range<usize>> {
     let mut parts = Vec::new();
     let mut next = 0;
-    for (at, _) in text.match_indices([':', '=']) {
+    for (at, _) in text.bytes().enumerate().filter(|(_, byte)| matches!(byte, b':' | b'=')) {
         if at < next {
             continue;
         }
@@ -228,4 +260,16 @@ fn assigned_secret(text: &str, separator: usize) -> Option<Range<usize>> {
 
 fn until(text: &str, is_end: impl Fn(char) -> bool) -> &str {
     text.split(is_end).next().unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_word_that_makes_a_secret_has_a_stem() {
+        for word in [SECRET_ENDINGS, SECRET_WORDS, GROUPS, &["key"]].concat() {
+            assert!(has_stem(word) && has_stem(&word.to_uppercase()), "{word}");
+        }
+    }
 }

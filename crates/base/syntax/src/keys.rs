@@ -4,7 +4,7 @@ mod flatten;
 mod names;
 mod values;
 
-use crate::{Format, Line, tree::Layout};
+use crate::{Format, Line, index::Index, tree::Layout};
 pub(crate) use flatten::flatten;
 pub(crate) use names::{item_labels, relaxed};
 pub use names::{property_of, without_document};
@@ -26,8 +26,7 @@ pub struct Keys<'a> {
     /// Each place comes after its parent.
     pub(crate) places: Vec<Place>,
     entries: Vec<Entry>,
-    /// Indexes of the entries.
-    by_key: BTreeMap<String, usize>,
+    by_key: Index,
     orders: Vec<Order>,
     secrets: Vec<Range<usize>>,
     memory: usize,
@@ -130,7 +129,11 @@ impl Keys<'_> {
     /// Looks up a key.
     #[must_use]
     pub fn get(&self, key: &str) -> Option<&Entry> {
-        self.by_key.get(key).map(|index| &self.entries[*index])
+        self.position(key).map(|index| &self.entries[index])
+    }
+
+    fn position(&self, key: &str) -> Option<usize> {
+        self.by_key.find(key, |index| &self.entries[index].key)
     }
 
     /// The secrets in the text, in order. Each lies within one scalar value.
@@ -150,8 +153,13 @@ impl Keys<'_> {
     #[must_use]
     pub fn changes<'k>(&'k self, after: &'k Keys<'_>) -> Vec<Change<'k>> {
         let mut changes = Vec::new();
+        let mut is_kept = vec![false; self.entries.len()];
         for new in &after.entries {
-            let old = self.get(&new.key);
+            let position = self.position(&new.key);
+            if let Some(index) = position {
+                is_kept[index] = true;
+            }
+            let old = position.map(|index| &self.entries[index]);
             if old.map_or(!after.is_redundant(new), |old| old.value != new.value) {
                 changes.push(Change { key: &new.key, before: old, after: Some(new) });
             }
@@ -163,7 +171,8 @@ impl Keys<'_> {
                 && new_parents.contains(&*old.key)
                 && !old_parents.contains(&*old.key)
         };
-        let missing = self.entries.iter().filter(|old| after.get(&old.key).is_none());
+        let rest = self.entries.iter().zip(is_kept).filter(|(_, is_kept)| !is_kept);
+        let missing = rest.map(|(old, _)| old).filter(|old| after.get(&old.key).is_none());
         for old in missing.filter(|old| !self.is_redundant(old) && !is_filled(old)) {
             changes.push(Change { key: &old.key, before: Some(old), after: None });
         }

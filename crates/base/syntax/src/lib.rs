@@ -14,6 +14,7 @@
 //!   be valid as they are, because Spring parses them before it replaces placeholders.
 #![forbid(unsafe_code)]
 
+mod index;
 mod json;
 mod keys;
 mod placeholders;

@@ -6,7 +6,7 @@ use crate::{
     text::BYTE_ORDER_MARK,
     tree::{self, Layout, Member, Node, Value},
 };
-use std::{collections::BTreeSet, ops::Range};
+use std::ops::Range;
 
 const ESCAPED_COMMENTS: [&str; 4] = [r"\#", r"\!", r"\u0023", r"\u0021"];
 /// Java takes no other character for white space.
@@ -100,6 +100,12 @@ impl LogicalLine<'_> {
 
     fn read_while(&mut self, accepts: impl Fn(char) -> bool) -> (String, Range<usize>) {
         let start = self.offset();
+        let length = self.rest.find(|c| c == '\\' || !accepts(c)).unwrap_or(self.rest.len());
+        let (plain, rest) = self.rest.split_at(length);
+        if !rest.starts_with('\\') {
+            self.rest = rest;
+            return (plain.to_owned(), start..self.offset());
+        }
         // Two escapes can form one character.
         let mut units = Vec::new();
         while let Some(c) = self.next_if(&accepts) {
@@ -189,6 +195,9 @@ pub(crate) fn read(text: &str) -> Result<Vec<Member>, Error> {
 /// Spring has a loader of its own, which resolves escapes before it looks for comments and document
 /// separators. Rejects the lines that it therefore reads differently from Java.
 fn check_unambiguous(text: &str) -> Result<(), Error> {
+    if !text.contains('\\') {
+        return Ok(());
+    }
     let mut is_continuation = false;
     for line in crate::lines(None, text) {
         let start = line.text.trim_start_matches(BLANKS);
@@ -251,11 +260,11 @@ pub(crate) fn check(text: &str) -> Result<(), Error> {
         return Err(Error::new(1, 1, reason));
     }
     for document in read(text)? {
-        let mut keys = BTreeSet::new();
-        for member in document.node.members() {
-            if let Some(key) = keys.replace(member.name.as_deref().unwrap_or_default()) {
-                return Err(Error::at_byte(text, member.head.start, Reason::DuplicateKey(key)));
-            }
+        let members = document.node.members();
+        if let Some(position) = tree::first_duplicate(members) {
+            let Member { name, head, .. } = &members[position];
+            let reason = Reason::DuplicateKey(name.as_deref().unwrap_or_default());
+            return Err(Error::at_byte(text, head.start, reason));
         }
     }
     Ok(())

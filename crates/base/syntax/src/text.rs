@@ -33,15 +33,27 @@ pub fn lines(format: Option<Format>, text: &str) -> impl Iterator<Item = Line<'_
     let mut start = 0;
     std::iter::from_fn(move || {
         let rest = &text[start..];
-        // Comparing bytes is much faster, and most lines have only printable ASCII.
-        let plain = rest.bytes().take_while(|byte| (b' '..=b'~').contains(byte)).count();
-        let found = rest[plain..].match_indices(breaks).next();
-        let (length, end) = found.map_or((rest.len(), ""), |(at, end)| (plain + at, end));
+        let (length, end) = find_break(rest, breaks).unwrap_or((rest.len(), ""));
         let end = if rest[length..].starts_with("\r\n") { "\r\n" } else { end };
         let line = Line { start, text: &rest[..length], end };
         start = line.next_start();
         (!rest.is_empty()).then_some(line)
     })
+}
+
+/// The offset and the text of the first of these line breaks, which must include LF.
+pub(crate) fn find_break<'a>(text: &'a str, breaks: &[char]) -> Option<(usize, &'a str)> {
+    // Comparing bytes is much faster, and most lines have only printable ASCII.
+    let plain = text.bytes().position(|byte| !(b' '..=b'~').contains(&byte))?;
+    if text[plain..].starts_with('\n') {
+        return Some((plain, "\n"));
+    }
+    text[plain..].match_indices(breaks).next().map(|(at, end)| (plain + at, end))
+}
+
+/// Whether a text has one of the [`YAML_BREAKS`] beyond ASCII.
+pub(crate) fn has_unicode_break(text: &str) -> bool {
+    !text.is_ascii() && YAML_BREAKS.iter().any(|c| !c.is_ascii() && text.contains(*c))
 }
 
 /// The most frequent of LF, CRLF and CR. LF wins a tie.

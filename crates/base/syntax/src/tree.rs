@@ -1,5 +1,6 @@
 //! The values of a content and their positions, in one shape for all formats.
 
+use crate::index::Index;
 use std::{ops::Range, rc::Rc};
 
 /// A value.
@@ -98,6 +99,16 @@ impl Member {
     pub(crate) fn bare(node: Rc<Node>) -> Self {
         Self::new(None, node.span.start..node.span.start, node)
     }
+}
+
+/// The position of the first member whose name an earlier one has.
+pub(crate) fn first_duplicate(members: &[Member]) -> Option<usize> {
+    if members.len() < 2 {
+        return None;
+    }
+    let name_at = |at: usize| members[at].name.as_deref().unwrap_or_default();
+    let named = (0..members.len()).filter(|at| members[*at].name.is_some());
+    Index::new(named, name_at).first_repeat(name_at)
 }
 
 /// The smallest range that contains all members.

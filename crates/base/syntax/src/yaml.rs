@@ -46,9 +46,14 @@ fn check_text(text: &str) -> Result<(), Error> {
         return Err(error(text, offset, Reason::TooMany(ITEMS_MAX, "tokens")));
     }
     let start = content_start(text);
-    if let Some((offset, c)) = text[start..].char_indices().find(|(_, c)| is_forbidden(*c)) {
+    if may_have_forbidden(text)
+        && let Some((offset, c)) = text[start..].char_indices().find(|(_, c)| is_forbidden(*c))
+    {
         let reason = format!("the invisible character U+{:04X} is not allowed", u32::from(c));
         return Err(error(text, start + offset, reason));
+    }
+    if !text.contains("%TAG") {
+        return Ok(());
     }
     for line in crate::lines(Some(Format::Yaml), &text[start..]) {
         if line.text.starts_with("%TAG") && line.text.len() > URI_BYTES_MAX {
@@ -57,6 +62,14 @@ fn check_text(text: &str) -> Result<(), Error> {
         }
     }
     Ok(())
+}
+
+/// Looks for the first bytes of forbidden characters. Without an early exit, the compiler checks
+/// many bytes at once.
+fn may_have_forbidden(text: &str) -> bool {
+    let is_control = |byte: u8| (byte < b' ') & (byte != b'\t') & (byte != b'\n') & (byte != b'\r');
+    let is_first = |byte: u8| is_control(byte) | (byte == 0x7f) | (byte == 0xc2) | (byte == 0xef);
+    text.bytes().fold(false, |found, byte| found | is_first(byte))
 }
 
 fn is_forbidden(c: char) -> bool {
@@ -69,4 +82,16 @@ fn is_forbidden(c: char) -> bool {
 
 fn error(text: &str, offset: usize, reason: impl Display) -> Error {
     Error::in_format(Some(Format::Yaml), text, offset, reason)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_forbidden_character_is_found_by_its_bytes() {
+        for c in (char::MIN..=char::MAX).filter(|c| is_forbidden(*c)) {
+            assert!(may_have_forbidden(&c.to_string()), "{c:?}");
+        }
+    }
 }

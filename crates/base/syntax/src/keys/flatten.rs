@@ -6,17 +6,24 @@ use super::{
 };
 use crate::{
     Error, Format, Line, Reason,
+    index::Index,
     secrets::{names_secret, secret_parts},
     tree::{Layout, Member, Node, Value},
 };
 use std::{
+    cell::LazyCell,
     cmp::Reverse,
     collections::{BTreeMap, BTreeSet},
     ops::Range,
 };
 
-/// A path is stored for its place, for its entry and in the index.
+/// A path is stored for its place and for its entry, and once more while overridden keys are named.
 const PATH_COPIES: usize = 3;
+/// Most contents have about one key in each line. Room is made in advance for at most this many.
+const EXPECTED_KEYS_MAX: usize = 1_000;
+
+/// The names that a mapping and its merges have so far. `None` for a mapping without merges.
+type Taken<'n> = Option<BTreeSet<&'n str>>;
 
 pub(crate) fn flatten<'a>(
     format: Format,
@@ -30,7 +37,7 @@ pub(crate) fn flatten<'a>(
         lines: Vec::new(),
         places: Vec::new(),
         entries: Vec::new(),
-        by_key: BTreeMap::new(),
+        by_key: Index::default(),
         orders: Vec::new(),
         secrets: Vec::new(),
         memory: 0,
@@ -40,6 +47,10 @@ pub(crate) fn flatten<'a>(
         keys.reserve(size_of::<Line<'_>>(), line.start)?;
         keys.lines.push(line);
     }
+    let expected = keys.lines.len().min(EXPECTED_KEYS_MAX);
+    keys.entries.reserve(expected);
+    // The whole content and its document are places, too.
+    keys.places.reserve(expected + 2);
     keys.add_documents(documents)?;
     keys.index();
     // Each alias of a secret finds it again.
@@ -120,7 +131,8 @@ impl Keys<'_> {
         }
         match &node.resolved().value {
             Value::Map(_, members) if !members.is_empty() => {
-                self.add_map(node, at, &mut BTreeSet::new())
+                let has_merges = members.iter().any(|it| it.name.is_none());
+                self.add_map(node, at, &mut has_merges.then(BTreeSet::new))
             }
             Value::List(_, items) if items.iter().any(|it| it.node.as_str().is_none()) => {
                 self.add_list(node, at)
@@ -172,23 +184,24 @@ impl Keys<'_> {
         &mut self,
         map: &'n Node,
         at: At<'_>,
-        taken: &mut BTreeSet<&'n str>,
+        taken: &mut Taken<'n>,
     ) -> Result<(), Error> {
         let all = map.members().iter().filter_map(|member| member.name.as_deref());
         self.reserve(all.clone().map(str::len).sum(), map.span.start)?;
-        let own: BTreeSet<&str> = all.filter(|name| !taken.contains(name)).collect();
-        taken.extend(&own);
-        let setting = names::setting(map);
+        let mut hidden = BTreeSet::new();
+        if let Some(taken) = taken {
+            hidden.extend(all.clone().filter(|name| taken.contains(name)));
+            taken.extend(all);
+        }
+        let secret_setting = LazyCell::new(|| names::setting(map).filter(|it| names_secret(it)));
         for member in map.members() {
             match member.name.as_deref() {
                 None => self.add_merge(member, at, taken)?,
-                Some(key) if own.contains(key) => {
+                Some(key) if !hidden.contains(key) => {
                     let path = names::child(self.format, at.path, key);
-                    let name = match (key, setting) {
-                        ("value" | "@value" | "#text", Some(setting)) if names_secret(setting) => {
-                            setting
-                        }
-                        ("#text", _) => at.name,
+                    let name = match key {
+                        "value" | "@value" => secret_setting.unwrap_or(&path),
+                        "#text" => secret_setting.unwrap_or(at.name),
                         _ => &path,
                     };
                     self.add_member(member, At { path: &path, name, ..at })?;
@@ -203,7 +216,7 @@ impl Keys<'_> {
         &mut self,
         merge: &'n Member,
         at: At<'_>,
-        taken: &mut BTreeSet<&'n str>,
+        taken: &mut Taken<'n>,
     ) -> Result<(), Error> {
         let place = self.enter(merge, At { path: &format!("{}.<<", at.path), ..at })?.place;
         let at = At { place, is_inherited: true, ..at };
@@ -287,14 +300,34 @@ impl Keys<'_> {
         }
     }
 
+    fn index(&mut self) {
+        let build = |entries: &[Entry]| Index::new(0..entries.len(), |index| &entries[index].key);
+        self.by_key = build(&self.entries);
+        if self.may_have_overridden() {
+            self.name_overridden();
+            self.by_key = build(&self.entries);
+        }
+    }
+
+    /// Whether a key is repeated, or occurs both with a profile and without one.
+    fn may_have_overridden(&self) -> bool {
+        let is_set_everywhere = |entry: &Entry| {
+            let key = names::without_document(&entry.key);
+            key.len() < entry.key.len() && self.get(key).is_some()
+        };
+        self.by_key.first_repeat(|index| &self.entries[index].key).is_some()
+            || self.entries.iter().any(is_set_everywhere)
+    }
+
     /// Of several values for one key, the application gets the last. The others get keys of their
     /// own, because outside Spring the documents of a content can be unrelated.
-    fn index(&mut self) {
+    fn name_overridden(&mut self) {
+        let mut later: BTreeMap<String, usize> = BTreeMap::new();
         let mut repeats = BTreeMap::new();
         for (index, entry) in self.entries.iter_mut().enumerate().rev() {
             // A later value without a profile applies in every profile.
-            let everywhere = || self.by_key.get(names::without_document(&entry.key));
-            if let Some(winner) = self.by_key.get(&entry.key).or_else(everywhere) {
+            let everywhere = || later.get(names::without_document(&entry.key));
+            if let Some(winner) = later.get(&entry.key).or_else(everywhere) {
                 entry.overridden_by = Some(*winner);
                 let count = repeats.entry(entry.key.clone()).or_insert(0);
                 *count += 1;
@@ -309,7 +342,7 @@ impl Keys<'_> {
                 }
                 entry.key.push_str(&suffix);
             }
-            self.by_key.insert(entry.key.clone(), index);
+            later.insert(entry.key.clone(), index);
         }
     }
 

@@ -6,7 +6,7 @@
 
 use crate::{
     Error, Format,
-    text::{YAML_BREAKS, content_start},
+    text::{YAML_BREAKS, content_start, find_break, has_unicode_break},
 };
 use std::{fmt::Display, ops::Range};
 
@@ -16,13 +16,27 @@ pub(super) struct Cursor<'a> {
     text: &'a str,
     /// End of the last token.
     at: usize,
+    /// Start of the next token, or of a tab before it.
+    next: usize,
     /// End of the white space after the last plain scalar, where SnakeYAML accepts tabs.
     tabs_end: usize,
+    /// Few contents have these characters, and the others need no search in each scalar.
+    has_tab: bool,
+    has_unicode_break: bool,
 }
 
 impl<'a> Cursor<'a> {
     pub(super) fn new(text: &'a str) -> Self {
-        Self { text, at: content_start(text), tabs_end: 0 }
+        let mut cursor = Self {
+            text,
+            at: 0,
+            next: 0,
+            tabs_end: 0,
+            has_tab: text.contains('\t'),
+            has_unicode_break: has_unicode_break(text),
+        };
+        cursor.move_to(content_start(text));
+        cursor
     }
 
     /// The empty range after the last token.
@@ -36,21 +50,36 @@ impl<'a> Cursor<'a> {
 
     /// Start of the next token.
     pub(super) fn peek(&self) -> Result<usize, Error> {
-        let mut is_comment = false;
-        for (offset, c) in self.text[self.at..].char_indices() {
-            let offset = self.at + offset;
+        if self.has_tab { self.skip_tabs() } else { Ok(self.next) }
+    }
+
+    fn skip_tabs(&self) -> Result<usize, Error> {
+        let mut next = self.next;
+        while self.text[next..].starts_with('\t') {
+            if next >= self.tabs_end {
+                return Err(self.error(next, MISPLACED_TAB));
+            }
+            next = self.skip_blanks(next + 1);
+        }
+        Ok(next)
+    }
+
+    /// Skips spaces, line breaks and comments.
+    fn skip_blanks(&self, mut at: usize) -> usize {
+        while let Some(c) = self.text[at..].chars().next() {
             match c {
-                _ if YAML_BREAKS.contains(&c) => is_comment = false,
-                _ if is_comment => {}
-                '#' => is_comment = true,
-                '\t' if offset >= self.tabs_end => {
-                    return Err(self.error(offset, MISPLACED_TAB));
-                }
-                ' ' | '\t' => {}
-                _ => return Ok(offset),
+                '#' => at = self.line_end(at),
+                '\t' => break,
+                _ if is_space(c) => at += c.len_utf8(),
+                _ => break,
             }
         }
-        Ok(self.text.len())
+        at
+    }
+
+    fn line_end(&self, start: usize) -> usize {
+        let found = find_break(&self.text[start..], &YAML_BREAKS);
+        found.map_or(self.text.len(), |(length, _)| start + length)
     }
 
     /// Takes the next token if it is this bracket or comma.
@@ -72,7 +101,7 @@ impl<'a> Cursor<'a> {
     /// Takes everything up to the first node of a document. Returns the position of its `---`.
     pub(super) fn take_document_start(&mut self) -> Result<Option<Range<usize>>, Error> {
         while self.take("%")?.is_some() {
-            self.at = self.find(self.at, |c| YAML_BREAKS.contains(&c));
+            self.move_to(self.line_end(self.at));
         }
         self.take_marker("---")
     }
@@ -109,11 +138,13 @@ impl<'a> Cursor<'a> {
         if in_brackets && (written.starts_with([':', '|', '>']) || written.contains('?')) {
             return Err(self.error(start, "within brackets, Spring needs quotes around this value"));
         }
-        let mut lines = crate::lines(Some(Format::Yaml), written);
-        if let Some(line) = lines.find(|line| line.text.trim_start_matches(' ').starts_with('\t')) {
-            return Err(self.error(start + line.start, MISPLACED_TAB));
+        if self.has_tab {
+            let mut lines = crate::lines(Some(Format::Yaml), written);
+            if let Some(line) = lines.find(|it| it.text.trim_start_matches(' ').starts_with('\t')) {
+                return Err(self.error(start + line.start, MISPLACED_TAB));
+            }
+            self.tabs_end = self.find(end, |c| !matches!(c, ' ' | '\t'));
         }
-        self.tabs_end = self.find(end, |c| !matches!(c, ' ' | '\t'));
         self.take_scalar(start..end.max(start))
     }
 
@@ -138,21 +169,21 @@ impl<'a> Cursor<'a> {
     pub(super) fn take_block(&mut self, end: usize) -> Result<Range<usize>, Error> {
         let start = self.peek()?;
         let block = self.take_scalar(start..end.max(start))?;
-        self.at = self.find(start, is_space);
+        let header_end = self.find(start, is_space);
         let lines = crate::lines(Some(Format::Yaml), &self.text[block]).skip(1);
-        let rest_of_header = self.find(self.at, |c| c != ' ');
+        let rest_of_header = self.find(header_end, |c| c != ' ');
         if self.text[rest_of_header..].starts_with('\t') {
             return Err(self.error(rest_of_header, MISPLACED_TAB));
         }
-        if let Some(last) = lines.filter(|line| line.text.contains(|c| c != ' ')).last() {
-            self.at = start + last.text_end();
-        }
-        Ok(start..self.at)
+        let last = lines.filter(|line| line.text.contains(|c| c != ' ')).last();
+        Ok(self.advance(start..last.map_or(header_end, |line| start + line.text_end())))
     }
 
     fn take_scalar(&mut self, span: Range<usize>) -> Result<Range<usize>, Error> {
         // SnakeYAML keeps these in the value, but drops the white space around them.
-        if let Some(offset) = self.text[span.clone()].find(['\u{2028}', '\u{2029}']) {
+        if self.has_unicode_break
+            && let Some(offset) = self.text[span.clone()].find(['\u{2028}', '\u{2029}'])
+        {
             let reason = r"write a Unicode line separator as `\L` or `\P`, in double quotes";
             return Err(self.error(span.start + offset, reason));
         }
@@ -160,8 +191,13 @@ impl<'a> Cursor<'a> {
     }
 
     fn advance(&mut self, token: Range<usize>) -> Range<usize> {
-        self.at = token.end;
+        self.move_to(token.end);
         token
+    }
+
+    fn move_to(&mut self, at: usize) {
+        self.at = at;
+        self.next = self.skip_blanks(at);
     }
 
     fn find(&self, start: usize, is_end: impl Fn(char) -> bool) -> usize {
@@ -170,5 +206,5 @@ impl<'a> Cursor<'a> {
 }
 
 pub(super) fn is_space(c: char) -> bool {
-    matches!(c, ' ' | '\t') || YAML_BREAKS.contains(&c)
+    matches!(c, ' ' | '\t' | '\n' | '\r') || (!c.is_ascii() && YAML_BREAKS.contains(&c))
 }

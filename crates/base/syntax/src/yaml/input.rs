@@ -1,25 +1,34 @@
 //! The text that the parser gets, and the way from its positions back to the content.
 
 use super::padding::Padding;
-use crate::{Format, text::content_start};
+use crate::{
+    Format,
+    text::{content_start, has_unicode_break},
+};
 use saphyr_parser::Marker;
+use std::borrow::Cow;
 
 /// Replaces all line ends but CRLF by LF, and adds the padding.
-pub(super) fn prepare<'a>(text: &'a str, padding: &Padding) -> (String, Offsets<'a>) {
+pub(super) fn prepare<'a>(text: &'a str, padding: &Padding) -> (Cow<'a, str>, Offsets<'a>) {
     let start = content_start(text);
+    let is_ascii = text.is_ascii();
+    let mut offsets = Offsets { text, is_ascii, inserted: Vec::new(), chars: 0, bytes: start };
+    let has_only_lf = !text.contains('\r') && !has_unicode_break(text);
+    if has_only_lf && padding.is_empty() {
+        return (Cow::Borrowed(&text[start..]), offsets);
+    }
     let mut input = String::with_capacity(text.len());
-    let mut inserted = Vec::new();
     let mut chars = 0;
     for line in crate::lines(Some(Format::Yaml), &text[start..]) {
         for _ in 0..padding.spaces_at(start + line.start) {
-            inserted.push(chars + inserted.len());
+            offsets.inserted.push(chars + offsets.inserted.len());
             input.push(' ');
         }
         let end = if matches!(line.end, "" | "\r\n") { line.end } else { "\n" };
         input.extend([line.text, end]);
         chars += line.text.chars().count() + end.len();
     }
-    (input, Offsets { text, is_ascii: text.is_ascii(), inserted, chars: 0, bytes: start })
+    (Cow::Owned(input), offsets)
 }
 
 /// Converts the parser's positions, which count characters, by walking from the previous one.

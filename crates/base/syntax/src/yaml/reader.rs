@@ -7,15 +7,11 @@ use super::{
 };
 use crate::{
     DEPTH_MAX, Error, Format, ITEMS_MAX, Reason,
-    text::YAML_BREAKS,
-    tree::{Layout, Member, Node, Value},
+    text::{YAML_BREAKS, find_break},
+    tree::{self, Layout, Member, Node, Value},
 };
 use saphyr_parser::{Event, Parser, ScalarStyle, Span, StrInput, Tag};
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    ops::Range,
-    rc::Rc,
-};
+use std::{collections::BTreeMap, ops::Range, rc::Rc};
 
 /// Maximum length of all keys together, as a multiple of the text's length. Aliases can repeat a
 /// long key.
@@ -227,7 +223,7 @@ impl<'a> Reader<'a> {
             Layout::Commas => self.cursor.take(":")?,
         };
         let head = start..self.cursor.here().end;
-        if !is_explicit && colon.is_some() && self.text[head.clone()].contains(YAML_BREAKS) {
+        if !is_explicit && colon.is_some() && has_break(&self.text[head.clone()]) {
             return Err(self.cursor.error(start, "a key and its colon must be on one line"));
         }
         let name = self.name(&key.node)?;
@@ -258,8 +254,8 @@ impl<'a> Reader<'a> {
             map.node.resolved().span.start > members[0].head.start
                 && map.node.members().iter().any(|it| it.name.is_none())
         };
-        let mut names = BTreeSet::new();
-        for member in members {
+        let duplicate = tree::first_duplicate(members);
+        for (position, member) in members.iter().enumerate() {
             if is_map && member.name.is_none() && member.merged().iter().any(is_unfinished) {
                 let reason =
                     "Spring loses keys when a mapping merges a part of itself that has `<<` too";
@@ -270,7 +266,7 @@ impl<'a> Reader<'a> {
                     .cursor
                     .error(member.node.span.start, "as a value, `<<` needs quotes"));
             }
-            if let Some(name) = member.name.as_deref().and_then(|name| names.replace(name)) {
+            if let Some(name) = member.name.as_deref().filter(|_| duplicate == Some(position)) {
                 return Err(self.cursor.error(member.head.start, Reason::DuplicateKey(name)));
             }
         }
@@ -299,6 +295,10 @@ impl<'a> Reader<'a> {
         }
         Ok(())
     }
+}
+
+fn has_break(text: &str) -> bool {
+    find_break(text, &YAML_BREAKS).is_some()
 }
 
 fn is_omitted(event: &Event<'_>) -> bool {

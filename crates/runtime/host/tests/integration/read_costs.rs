@@ -147,7 +147,7 @@ fn comparison_allocates_little_for_each_key() {
     let (cost, page) = get(&mut server, "/v1/config-comparison?from=dev&to=public");
     assert_eq!(parse(&page)["items"][0]["keys"][0]["key"], "app.port");
     let per_key = cost.count_total / (2 * KEYS);
-    assert!(per_key < 20, "{per_key} allocations for each key");
+    assert!(per_key < 13, "{per_key} allocations for each key");
 }
 
 #[test]

@@ -10,6 +10,8 @@ use std::sync::Arc;
 
 /// Maximum length of the text to search for.
 const TEXT_CHARS_MAX: usize = 200;
+/// A text is folded in pieces of this length, so that a search stops at the first match.
+const PIECE_BYTES: usize = 512;
 
 /// The parameters that all searches have.
 #[derive(Debug)]
@@ -54,8 +56,17 @@ impl Needle {
     }
 
     pub(crate) fn is_in(&self, text: &str) -> bool {
-        self.folded.needle().is_empty()
-            || self.folded.find(fold(text, self.needs_unicode).as_bytes()).is_some()
+        if self.needs_unicode {
+            return self.folded.find(fold(text, true).as_bytes()).is_some();
+        }
+        let Some(overlap) = self.folded.needle().len().checked_sub(1) else { return true };
+        let mut piece = Vec::new();
+        (0..text.len().saturating_sub(overlap)).step_by(PIECE_BYTES).any(|start| {
+            let end = text.len().min(start + PIECE_BYTES + overlap);
+            piece.clear();
+            piece.extend(text.as_bytes()[start..end].iter().map(u8::to_ascii_lowercase));
+            self.folded.find(&piece).is_some()
+        })
     }
 
     /// Like [`Self::is_in`], but may change the text to spare a copy.
@@ -95,6 +106,15 @@ mod tests {
             assert_eq!(Needle::new(needle).position(text), Some(2), "{needle}");
         }
         assert!(!Needle::new("a.c").is_in("abc"));
+    }
+
+    #[test]
+    fn match_is_found_across_pieces() {
+        let needle = Needle::new("a值c");
+        for before in 0..=2 * PIECE_BYTES {
+            let text = "-".repeat(before) + "A值C";
+            assert!(needle.is_in(&text) && !needle.is_in(&text[..text.len() - 1]), "{before}");
+        }
     }
 
     #[test]

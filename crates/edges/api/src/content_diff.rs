@@ -70,16 +70,27 @@ pub(crate) fn compare(pair: Pair<'_>, detail: Detail, budget: &mut Budget) -> Co
     compared
 }
 
+/// Whether [`compare`] with [`Detail::Folded`] would compare the pair and list nothing. Takes the
+/// same from the budget, but describes no difference.
+pub(crate) fn folds(pair: Pair<'_>, budget: &mut Budget) -> bool {
+    if budget.take_contents(pair).is_none() {
+        return false;
+    }
+    if let Ok([before, after]) = pair.keys(budget) {
+        return before.changes(&after).iter().all(pair.folding());
+    }
+    let [before, after] = pair.texts();
+    lines::Diff::new(before, after, budget).is_some_and(|lines| lines.changes().next().is_none())
+}
+
 impl Compared {
     fn add_keys(&mut self, pair: Pair<'_>, [before, after]: &[Keys<'_>; 2], detail: Detail) {
         self.diff.compared_by = ComparedBy::Keys;
         let limit = if detail == Detail::Full { FULL_CHANGES_MAX } else { CHANGES_MAX };
         let own = pair.marks();
-        let of_target = Pair { after: None, ..pair }.marks();
+        let is_folded = pair.folding();
         for change in before.changes(after) {
-            // Only the target can say that it needs no value for a key.
-            let marks = if change.before.is_some() { &own } else { &of_target };
-            if detail == Detail::Folded && marks.is_own(change.key) {
+            if detail == Detail::Folded && is_folded(&change) {
                 self.folded_keys += 1;
             } else {
                 self.add(limit, || describe_key(&own, change));

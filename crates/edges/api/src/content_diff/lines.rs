@@ -70,6 +70,9 @@ pub(crate) fn with_line_ends_of(model: &str, text: &str) -> String {
 
 /// Returns `None` if the text has no line end.
 fn ends(text: &str) -> Option<LineEnds> {
+    if !text.contains('\r') {
+        return text.contains('\n').then_some(LineEnds::Lf);
+    }
     let mut ends = syntax::lines(None, text).filter_map(|line| match line.end {
         "\n" => Some(LineEnds::Lf),
         "\r\n" => Some(LineEnds::Crlf),

@@ -5,7 +5,7 @@ use crate::op::configs::validation::{Draft, content_type, is_encrypted};
 use api_types::{InvalidSyntax, Obstacle, ObstacleCode};
 use config::{ConfigKey, Details, DetailsPatch, Entry, StampedContent};
 use std::{collections::BTreeSet, sync::Arc};
-use syntax::{Format, Keys, property_of};
+use syntax::{Change, Format, Keys, property_of};
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Version<'a> {
@@ -55,6 +55,17 @@ impl<'a> Pair<'a> {
     pub(crate) fn marks(self) -> Marks {
         let keys = self.versions().flat_map(|it| it.details.own_keys.iter());
         Marks(keys.map(|key| property_of(key)).collect())
+    }
+
+    /// Returns a test for the changes that a folded comparison leaves out.
+    pub(super) fn folding(self) -> impl Fn(&Change<'_>) -> bool {
+        let of_both = self.marks();
+        let of_target = Self { after: None, ..self }.marks();
+        // Only the target can say that it needs no value for a key.
+        move |change| {
+            let marks = if change.before.is_some() { &of_both } else { &of_target };
+            marks.is_own(change.key)
+        }
     }
 
     pub(crate) fn is_encrypted(self) -> bool {
@@ -114,6 +125,6 @@ pub(crate) struct Marks(BTreeSet<String>);
 
 impl Marks {
     pub(crate) fn is_own(&self, key: &str) -> bool {
-        self.0.contains(&property_of(key))
+        !self.0.is_empty() && self.0.contains(&property_of(key))
     }
 }

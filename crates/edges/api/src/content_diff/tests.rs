@@ -1,6 +1,8 @@
 //! Tests of the differences between two contents.
 
-use super::{Budget, Compared, Detail, Pair, Version, compare, secret_ranges, with_line_ends_of};
+use super::{
+    Budget, Compared, Detail, Pair, Version, compare, folds, secret_ranges, with_line_ends_of,
+};
 use api_types::{ComparedBy, ContentDiff, KeyChange, SecretRange};
 use config::{ConfigKey, Details};
 use proptest::prelude::*;
@@ -155,6 +157,26 @@ fn copy_gets_the_line_ends_of_its_target() {
 }
 
 proptest! {
+    #[test]
+    fn folding_agrees_with_the_folded_comparison(
+        texts in ["([ab]: [12{]\r?\n){0,2}", "([ab]: [12{]\r?\n){0,2}"],
+        has_own_key in any::<[bool; 2]>(),
+    ) {
+        let key = ConfigKey { namespace: "n".into(), group: "g".into(), data_id: "a.yaml".into() };
+        let details = has_own_key.map(|has| Details {
+            own_keys: has.then(|| Arc::<str>::from("a")).into_iter().collect(),
+            ..Details::default()
+        });
+        let contents = texts.map(Arc::<str>::from);
+        let [before, after] =
+            [0, 1].map(|side| Some(Version { content: &contents[side], details: &details[side] }));
+        let pair = Pair { key: &key, before, after };
+        let mut budgets = [Budget::for_scan(), Budget::for_scan()];
+        let diff = compare(pair, Detail::Folded, &mut budgets[0]).diff;
+        prop_assert_eq!(folds(pair, &mut budgets[1]), diff.keys.is_empty());
+        prop_assert_eq!(format!("{:?}", budgets[0]), format!("{:?}", budgets[1]));
+    }
+
     #[test]
     fn random_content_never_panics(text in any::<String>(), lines in "([ -]{0,3}[a-b#'\"{|>=\\\\]{0,3}:? ?[a-b'\"|>]{0,2}\n){0,8}") {
         for content_type in config::CONTENT_TYPES {

@@ -1,7 +1,7 @@
 //! GET /v1/config-comparison: lists the configs that are missing or differ between two namespaces.
 
 use crate::{
-    content_diff::{Budget, Compared, Detail, Pair, compare},
+    content_diff::{Budget, Compared, Detail, Pair, compare, folds},
     filter::Filter,
     names,
     op::{listing::Visibility, no_namespace},
@@ -9,7 +9,7 @@ use crate::{
     problem::Problem,
 };
 use access::{PUBLIC_NAMESPACE, Principal};
-use api_types::{ComparedBy, ConfigDifference, ExistsIn, List, NamespaceComparison};
+use api_types::{ConfigDifference, ExistsIn, List, NamespaceComparison};
 use base::Consistency;
 use config::{ConfigKey, Entry};
 use edge::{Compute, Folding, Right, Views};
@@ -158,8 +158,7 @@ impl Scan {
         }
         let Folding { is_folded, cost } = views.folding(both, &|| {
             let mut budget = Budget::for_scan();
-            let diff = compare(pair, Detail::Folded, &mut budget).diff;
-            let is_folded = diff.compared_by != ComparedBy::Nothing && diff.keys.is_empty();
+            let is_folded = folds(pair, &mut budget);
             Folding { is_folded, cost: budget.spent_share_of(&Budget::for_scan()) }
         });
         self.spent += cost;

@@ -1,8 +1,8 @@
 //! Archives of configs in the format of Nacos's console: a zip file with one file per config.
 //!
 //! An uploaded archive is untrusted. [`Archive::inspect`] checks all of it in one pass and writes
-//! nothing to the disk. Afterwards, files are decompressed one at a time, so an archive needs
-//! little more memory than its own bytes.
+//! nothing to the disk. It keeps a few megabytes of content. The other files are decompressed again
+//! one at a time, so an archive needs little more memory than its own bytes.
 //!
 //! `rawzip` reads and writes the format. It returns the entries of the directory unchanged, so
 //! duplicate names, overlapping files and false sizes can be detected here. It does not decompress,
@@ -38,6 +38,8 @@ const RATIO_FREE_BYTES: usize = 64 << 10;
 /// Size of the pieces in which [`pack`] compresses a file that would exceed the maximum ratio. The
 /// flush after each piece writes at least four bytes.
 const FLUSHED_BYTES: usize = 4 * ARCHIVE_RATIO_MAX;
+/// Maximum size of the contents that an inspected archive keeps, to decompress them only once.
+const KEPT_BYTES_MAX: usize = 8 << 20;
 /// Size of the buffer for decompression.
 const CHUNK_BYTES: usize = 16 << 10;
 /// Modification time of all files: 1980-01-01, the first day that the format supports. The default
@@ -82,6 +84,8 @@ use ArchiveError::{Malformed, TooLarge, Unsupported};
 pub struct Archive {
     bytes: Bytes,
     files: Vec<File>,
+    /// Contents of the files with [`File::kept`].
+    kept: Bytes,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -89,6 +93,8 @@ struct File {
     name: Arc<str>,
     /// Range of its compressed bytes in the archive.
     packed: Range<usize>,
+    /// Range of its content in [`Archive::kept`], if there was room for it.
+    kept: Option<Range<usize>>,
     deflated: bool,
     is_executable: bool,
     /// Size and checksum of the content, according to the directory.
@@ -108,13 +114,15 @@ impl Archive {
     /// # Errors
     /// Any part of the archive is invalid, unsupported or too large.
     pub fn inspect(bytes: Bytes) -> Result<Self, ArchiveError> {
-        let files = list(&bytes)?;
+        let mut files = list(&bytes)?;
+        let mut kept = Vec::with_capacity(choose_kept(&mut files));
+        let mut inflater = Inflater::new(&bytes);
         let mut inflated = 0;
         for file in &files {
             let room = ARCHIVE_INFLATED_BYTES_MAX - inflated;
-            inflated += check(file, &bytes, room)?;
+            inflated += check(file, &mut inflater, room, &mut kept)?;
         }
-        Ok(Self { bytes, files })
+        Ok(Self { bytes, files, kept: kept.into() })
     }
 
     /// Names of the files, in the order of the directory, with `/` as the separator. A byte that is
@@ -133,7 +141,11 @@ impl Archive {
     /// UTF-8.
     #[must_use]
     pub fn content(&self, index: usize) -> Option<String> {
-        inflate_text(self.files.get(index)?, &self.bytes)
+        let file = self.files.get(index)?;
+        match &file.kept {
+            Some(range) => String::from_utf8(self.kept[range.clone()].to_vec()).ok(),
+            None => Inflater::new(&self.bytes).text(file),
+        }
     }
 
     /// Whether the file at this index has this content. It is decompressed only if its size and
@@ -243,7 +255,8 @@ fn entry(
         return Err(invalid_file(&name, reason));
     }
     let is_executable = of_unix && (record.external_attributes() >> 16) & 0o100 != 0;
-    let file = File { name, packed, deflated, is_executable, expected: found.claim_verifier() };
+    let expected = found.claim_verifier();
+    let file = File { name, packed, kept: None, deflated, is_executable, expected };
     Ok((file, record.local_header_offset()..end))
 }
 
@@ -356,13 +369,32 @@ fn inflated_bytes_max(packed_bytes: usize) -> usize {
     packed_bytes.saturating_mul(ARCHIVE_RATIO_MAX).max(RATIO_FREE_BYTES)
 }
 
+/// Sets [`File::kept`] for the files that fit, and returns their total size. The stated sizes are
+/// reliable enough, because [`check`] rejects a file with another size.
+fn choose_kept(files: &mut [File]) -> usize {
+    let mut end = 0;
+    for file in files {
+        if file.expected.uncompressed_size <= (KEPT_BYTES_MAX - end) as u64 {
+            let start = end;
+            end += file.expected.uncompressed_size as usize;
+            file.kept = Some(start..end);
+        }
+    }
+    end
+}
+
 /// Decompresses a file to check its size, checksum and ratio. Returns its size, which must be at
-/// most `room`.
-fn check(file: &File, bytes: &[u8], room: usize) -> Result<usize, ArchiveError> {
+/// most `room`. Appends its content to `kept`, if it was chosen for that.
+fn check(
+    file: &File,
+    inflater: &mut Inflater<'_>,
+    room: usize,
+    kept: &mut Vec<u8>,
+) -> Result<usize, ArchiveError> {
     let allowed = inflated_bytes_max(file.packed.len());
     let (mut counted, mut crc, mut first) = (0_usize, Crc::new(), [0; 4]);
     let (mut too_long, mut too_dense) = (false, false);
-    let is_valid = inflate_while(file, bytes, &mut |chunk| {
+    let is_valid = inflater.inflate_while(file, &mut |chunk| {
         for (target, byte) in first.iter_mut().skip(counted).zip(chunk) {
             *target = *byte;
         }
@@ -370,7 +402,11 @@ fn check(file: &File, bytes: &[u8], room: usize) -> Result<usize, ArchiveError> 
         crc.update(chunk);
         too_long = counted > room;
         too_dense = counted > allowed;
-        !too_long && !too_dense && counted as u64 <= file.expected.uncompressed_size
+        let fits = !too_long && !too_dense && counted as u64 <= file.expected.uncompressed_size;
+        if fits && file.kept.is_some() {
+            kept.extend_from_slice(chunk);
+        }
+        fits
     });
     if too_long {
         let unit = "bytes of content";
@@ -387,36 +423,48 @@ fn check(file: &File, bytes: &[u8], room: usize) -> Result<usize, ArchiveError> 
         return Err(invalid_file(&file.name, "its content does not match its size and checksum"));
     }
     // A config may be any text, even one that begins with the signature of a zip file.
-    if first == *b"PK\x03\x04" && inflate_text(file, bytes).is_none() {
+    if first == *b"PK\x03\x04" && inflater.text(file).is_none() {
         return Err(invalid_file(&file.name, "it is an archive itself"));
     }
     Ok(counted)
 }
 
-/// Decompresses a file whose size was checked. `None` if it is not UTF-8.
-fn inflate_text(file: &File, bytes: &[u8]) -> Option<String> {
-    let mut content = Vec::with_capacity(file.expected.uncompressed_size as usize);
-    inflate_while(file, bytes, &mut |chunk| {
-        content.extend_from_slice(chunk);
-        true
-    });
-    String::from_utf8(content).ok()
+/// Decompresses files. They share its buffers, which are far larger than most configs.
+struct Inflater<'a> {
+    archive: &'a [u8],
+    decoder: DeflateDecoder<&'a [u8]>,
+    chunk: [u8; CHUNK_BYTES],
 }
 
-/// Decompresses a file in chunks until `take` returns false. Returns whether the compressed data
-/// was complete, with no bytes after its end.
-fn inflate_while(file: &File, bytes: &[u8], take: &mut dyn FnMut(&[u8]) -> bool) -> bool {
-    let packed = &bytes[file.packed.clone()];
-    if !file.deflated {
-        return packed.chunks(CHUNK_BYTES).all(take);
+impl<'a> Inflater<'a> {
+    fn new(archive: &'a [u8]) -> Self {
+        Self { archive, decoder: DeflateDecoder::new(&[][..]), chunk: [0; CHUNK_BYTES] }
     }
-    let mut decoder = DeflateDecoder::new(packed);
-    let mut chunk = [0; CHUNK_BYTES];
-    loop {
-        match decoder.read(&mut chunk) {
-            Ok(0) => return decoder.total_in() as usize == packed.len(),
-            Ok(count) if take(&chunk[..count]) => {}
-            Ok(_) | Err(_) => return false,
+
+    /// Decompresses a file whose size was checked. `None` if it is not UTF-8.
+    fn text(&mut self, file: &File) -> Option<String> {
+        let mut content = Vec::with_capacity(file.expected.uncompressed_size as usize);
+        self.inflate_while(file, &mut |chunk| {
+            content.extend_from_slice(chunk);
+            true
+        });
+        String::from_utf8(content).ok()
+    }
+
+    /// Decompresses a file in chunks until `take` returns false. Returns whether the compressed
+    /// data was complete, with no bytes after its end.
+    fn inflate_while(&mut self, file: &File, take: &mut dyn FnMut(&[u8]) -> bool) -> bool {
+        let packed = &self.archive[file.packed.clone()];
+        if !file.deflated {
+            return packed.chunks(CHUNK_BYTES).all(take);
+        }
+        self.decoder.reset(packed);
+        loop {
+            match self.decoder.read(&mut self.chunk) {
+                Ok(0) => return self.decoder.total_in() as usize == packed.len(),
+                Ok(count) if take(&self.chunk[..count]) => {}
+                Ok(_) | Err(_) => return false,
+            }
         }
     }
 }

@@ -483,3 +483,23 @@ fn repetitive_content_is_packed_within_the_ratio() {
     assert!(zip.len() < 1 << 16, "it is still compressed: {} bytes", zip.len());
     assert_eq!(Archive::inspect(zip).unwrap().content(0).as_deref(), Some(&*files[0].1));
 }
+
+#[test]
+fn content_beyond_the_kept_size_is_decompressed_again() {
+    let stored = |name, content: &str| Forged {
+        packed: content.into(),
+        method: STORED,
+        size: content.len() as u32,
+        crc: crc(content.as_bytes()),
+        ..file(name, b"")
+    };
+    let long = "x".repeat(KEPT_BYTES_MAX - 8);
+    let files =
+        [file("G/a", b"first"), stored("G/b", &long), file("G/c", b"left"), file("G/d", b"end")];
+    let archive = Archive::inspect(forge(&files).into()).unwrap();
+    assert!(archive.files.iter().map(|it| it.kept.is_some()).eq([true, true, false, true]));
+    assert_eq!(archive.kept.len(), KEPT_BYTES_MAX);
+    for (index, content) in ["first", &long, "left", "end"].into_iter().enumerate() {
+        assert!(archive.has_content(index, content), "{index}");
+    }
+}

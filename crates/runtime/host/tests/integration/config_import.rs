@@ -170,3 +170,16 @@ fn overwrite_keeps_details_that_the_source_lacks() {
     ok(&mut server, Call::http(clone, selection));
     assert_app(&mut server, ["a: 4", "yaml", "New", "shop"]);
 }
+
+// A decompressor has over 40 KB of state.
+#[test]
+fn files_of_an_archive_share_one_decompressor() {
+    const FILES: usize = 200;
+    let files = (0..FILES).map(|number| (format!("G/{number}").into(), "content".into()));
+    let zip = archive::pack(&Vec::from_iter(files));
+    let allocated = allocation_counter::measure(|| {
+        let archive = archive::Archive::inspect(zip).expect("a valid archive");
+        assert!((0..FILES).all(|index| archive.has_content(index, "content")));
+    });
+    assert!(allocated.bytes_total < FILES as u64 * 2_000, "{allocated:?}");
+}

@@ -64,7 +64,9 @@ pub(crate) fn write(entries: &[Arc<Entry>]) -> String {
         let fields = lines.into_iter().filter(|(_, value)| !value.is_empty());
         for (number, (name, value)) in fields.enumerate() {
             text.push_str(if number == 0 { "- " } else { "  " });
-            text.push_str(&format!("{name}: {}\n", quoted(value)));
+            text.extend([name, ": "]);
+            push_quoted(&mut text, value);
+            text.push('\n');
         }
     }
     text
@@ -72,9 +74,8 @@ pub(crate) fn write(entries: &[Arc<Entry>]) -> String {
 
 /// Encodes a string as JSON. This is also valid YAML, after escaping some control characters that
 /// JSON allows.
-fn quoted(value: &str) -> String {
-    let json = serde_json::Value::from(value).to_string();
-    let mut text = String::with_capacity(json.len());
+fn push_quoted(text: &mut String, value: &str) {
+    let json = serde_json::to_string(value).expect("a string is valid JSON");
     for c in json.chars() {
         match c {
             '\u{7f}'..='\u{9f}'
@@ -88,7 +89,6 @@ fn quoted(value: &str) -> String {
             c => text.push(c),
         }
     }
-    text
 }
 
 /// Parses the metadata file.

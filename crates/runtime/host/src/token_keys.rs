@@ -46,15 +46,14 @@ impl Sealer {
         Self { secret: secret.filter(|secret| *secret != Secret::placeholder()), salt }
     }
 
-    /// Returns the value that a row has in the backup.
-    pub(crate) fn seal(&self, table: u8, key: &[u8], mut value: Vec<u8>) -> Vec<u8> {
-        if node::token_key_row(table, key).is_none() {
-            return value;
-        }
-        let Some(secret) = &self.secret else { return vec![SEALED] };
+    /// Returns the value that a row with token keys has in the backup. `None` for other rows.
+    pub(crate) fn seal(&self, table: u8, key: &[u8], value: &[u8]) -> Option<Vec<u8>> {
+        node::token_key_row(table, key)?;
+        let Some(secret) = &self.secret else { return Some(vec![SEALED]) };
         let (cipher, nonce) = cipher(secret, &self.salt, key);
+        let mut value = value.to_vec();
         cipher.seal_in_place_append_tag(nonce, Aad::empty(), &mut value).expect("a short value");
-        [&[SEALED][..], &self.salt[..], &value[..]].concat()
+        Some([&[SEALED][..], &self.salt[..], &value[..]].concat())
     }
 }
 
@@ -125,7 +124,7 @@ mod tests {
     fn sealed(kind: TokenKeyRow, secret: Option<Secret>) -> Row {
         let Row { table, key, value } = stored(kind);
         let sealer = Sealer::new(secret, &mut Rng::from_seed([1; 32]));
-        Row { table, value: value.map(|value| sealer.seal(table, &key, value)), key }
+        Row { table, value: value.and_then(|value| sealer.seal(table, &key, &value)), key }
     }
 
     fn unsealed(mut row: Row, secret: Option<&Secret>) -> Result<Row, RestoreError> {

@@ -29,8 +29,17 @@ pub(crate) fn seal(key: &[u8], value: &[u8]) -> Vec<u8> {
 /// # Errors
 /// [`Error::Corrupt`].
 pub fn unseal(file: &'static str, key: &[u8], sealed: &[u8]) -> Result<Vec<u8>, Error> {
+    verified(file, key, sealed).map(<[u8]>::to_vec)
+}
+
+/// Like [`unseal`], without a copy.
+pub(crate) fn verified<'a>(
+    file: &'static str,
+    key: &[u8],
+    sealed: &'a [u8],
+) -> Result<&'a [u8], Error> {
     match sealed.split_first_chunk() {
-        Some((sum, value)) if *sum == checksum(key, value) => Ok(value.to_vec()),
+        Some((sum, value)) if *sum == checksum(key, value) => Ok(value),
         _ => {
             Err(Error::corrupt(file, format_args!("checksum of the record {}", key.escape_ascii())))
         }

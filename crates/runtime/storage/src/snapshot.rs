@@ -3,7 +3,6 @@
 
 use crate::{
     Damage, Error,
-    record::checksum,
     tables::{Digest, Scan, View},
 };
 use base::Row;
@@ -19,8 +18,8 @@ pub const PIECE_BYTES_MAX: usize = 64 << 20;
 const NUMBER_BYTES: usize = 8;
 const HEAD_BYTES: usize = 4 + NUMBER_BYTES + 1;
 
-/// Maps the table, key and stored value of a row to its value in the snapshot.
-type MapValue = Box<dyn Fn(u8, &[u8], Vec<u8>) -> Vec<u8> + Send + Sync>;
+/// Maps the table, key and stored value of a row to its value in the snapshot, if that differs.
+type MapValue = Box<dyn Fn(u8, &[u8], &[u8]) -> Option<Vec<u8>> + Send + Sync>;
 
 /// Reads a snapshot piece by piece. It keeps a view of the tables open, so drop it when the
 /// transfer ends.
@@ -40,7 +39,7 @@ pub struct SnapshotReader {
 
 impl SnapshotReader {
     pub(crate) fn new(view: View, applied: u64, written: Digest, damage: Damage) -> Self {
-        let map_value: MapValue = Box::new(|_, _, value| value);
+        let map_value: MapValue = Box::new(|_, _, _| None);
         Self {
             view,
             applied,
@@ -60,12 +59,12 @@ impl SnapshotReader {
         Self { includes, ..self }
     }
 
-    /// Replaces each value by the result of `map`, which receives the table, key and value of the
-    /// row.
+    /// Replaces the values for which `map` returns another one. It receives the table, key and
+    /// value of each row.
     #[must_use]
     pub fn map_values(
         self,
-        map: impl Fn(u8, &[u8], Vec<u8>) -> Vec<u8> + Send + Sync + 'static,
+        map: impl Fn(u8, &[u8], &[u8]) -> Option<Vec<u8>> + Send + Sync + 'static,
     ) -> Self {
         Self { map_value: Box::new(map), ..self }
     }
@@ -90,18 +89,22 @@ impl SnapshotReader {
     }
 
     fn read_piece(&mut self) -> Result<Vec<u8>, Error> {
-        let mut piece = vec![0; HEAD_BYTES];
+        // The last row exceeds the target length. Without room for it, the piece would be copied.
+        let mut piece = Vec::with_capacity(PIECE_BYTES + PIECE_BYTES / 16);
+        piece.resize(HEAD_BYTES, 0);
         let mut last = true;
         for row in self.view.range(Bound::Excluded(self.scan.last_key()), Bound::Unbounded)? {
             if piece.len() >= PIECE_BYTES {
                 last = false;
                 break;
             }
-            let (key, value) = row?;
-            self.scan.count(&key, checksum(&key, &value))?;
+            let row = row?;
+            let (key, value) = (row.key(), row.value()?);
+            self.scan.count(key, row.checksum())?;
             if (self.includes)(key[0], &key[1..]) {
-                put_bytes(&mut piece, &key);
-                put_bytes(&mut piece, &(self.map_value)(key[0], &key[1..], value));
+                let replacement = (self.map_value)(key[0], &key[1..], &value);
+                put_bytes(&mut piece, key);
+                put_bytes(&mut piece, replacement.as_deref().unwrap_or(&value));
             }
         }
         if last {

@@ -253,11 +253,11 @@ impl Tables {
         while answer.len() < range.limit && bytes < range.bytes {
             let next = if range.reverse { found.next_back() } else { found.next() };
             let Some(row) = next else { break };
-            let (mut key, value) = row?;
-            // The first byte is the number of the table.
-            key.remove(0);
+            let row = row?;
+            let value = row.value()?.into_owned();
             bytes += value.len();
-            answer.push((key, value));
+            // The first byte is the number of the table.
+            answer.push((row.key()[1..].to_vec(), value));
         }
         Ok(answer)
     }

@@ -4,19 +4,19 @@
 //! value is cut into *chunks* that fill their pages. They are in a table of their own, under the
 //! row's key followed by their number. The row holds a [`Stub`].
 
-use super::{Digest, FILE, KeyValue, Scan, full_key};
+use super::{Digest, FILE, Scan, full_key};
 use crate::{
     Error,
     backend::FaultCell,
     database::{File, catch_panic, convert_error},
-    record::{CHECKSUM_BYTES, checksum, seal, unseal},
+    record::{CHECKSUM_BYTES, checksum, seal, verified},
 };
 use base::Row;
 use redb::{
-    ReadOnlyTable, ReadableTable, ReadableTableMetadata, TableDefinition, TableError,
+    AccessGuard, ReadOnlyTable, ReadableTable, ReadableTableMetadata, TableDefinition, TableError,
     WriteTransaction,
 };
-use std::{ops::Bound, sync::Arc};
+use std::{borrow::Cow, ops::Bound, sync::Arc};
 
 /// The smallest page of redb. Longer values are cut into chunks.
 const PAGE_BYTES_MIN: usize = 4 << 10;
@@ -122,17 +122,18 @@ impl View {
         self.rows.is_some()
     }
 
-    /// The rows between two keys, with verified values.
+    /// The rows between two keys.
     pub(crate) fn range<'a>(
         &'a self,
         from: Bound<&[u8]>,
         until: Bound<&[u8]>,
-    ) -> Result<impl DoubleEndedIterator<Item = Result<KeyValue, Error>> + use<'a>, Error> {
+    ) -> Result<impl DoubleEndedIterator<Item = Result<StoredRow<'a>, Error>> + use<'a>, Error>
+    {
         let found = self.rows.as_ref().map(|rows| rows.range::<&[u8]>((from, until)));
         let found = found.transpose().map_err(|error| self.convert_error(error))?;
-        Ok(found.into_iter().flatten().map(|row| {
+        Ok(found.into_iter().flatten().map(move |row| {
             let (key, stored) = row.map_err(|error| self.convert_error(error))?;
-            Ok((key.value().to_vec(), self.value(key.value(), stored.value())?))
+            Ok(StoredRow { view: self, key, stored })
         }))
     }
 
@@ -162,11 +163,13 @@ impl View {
     pub(super) fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, Error> {
         let Some(rows) = &self.rows else { return Ok(None) };
         let stored = rows.get(key).map_err(|error| self.convert_error(error))?;
-        stored.map(|stored| self.value(key, stored.value())).transpose()
+        stored.map(|stored| self.value(key, stored.value()).map(Cow::into_owned)).transpose()
     }
 
-    fn value(&self, key: &[u8], stored: &[u8]) -> Result<Vec<u8>, Error> {
-        let Some(stub) = Stub::decode(key, stored) else { return unseal(FILE, key, stored) };
+    fn value<'a>(&self, key: &[u8], stored: &'a [u8]) -> Result<Cow<'a, [u8]>, Error> {
+        let Some(stub) = Stub::decode(key, stored) else {
+            return verified(FILE, key, stored).map(Cow::Borrowed);
+        };
         let corrupt =
             || Error::corrupt(FILE, format_args!("chunks of the record {}", key.escape_ascii()));
         let chunks = self.chunks.as_ref().ok_or_else(corrupt)?;
@@ -176,11 +179,35 @@ impl View {
             let chunk = chunk.map_err(|error| self.convert_error(error))?.ok_or_else(corrupt)?;
             value.extend_from_slice(chunk.value());
         }
-        if checksum(key, &value) == stub.checksum { Ok(value) } else { Err(corrupt()) }
+        if checksum(key, &value) == stub.checksum { Ok(value.into()) } else { Err(corrupt()) }
     }
 
     fn convert_error(&self, error: redb::StorageError) -> Error {
         convert_error(FILE, &self.faults, error.into())
+    }
+}
+
+/// A row within its page of redb.
+pub(crate) struct StoredRow<'a> {
+    view: &'a View,
+    key: AccessGuard<'static, Bytes>,
+    stored: AccessGuard<'static, Bytes>,
+}
+
+impl StoredRow<'_> {
+    /// The key, which begins with the number of its table. Only [`Self::value`] verifies it.
+    pub(crate) fn key(&self) -> &[u8] {
+        self.key.value()
+    }
+
+    /// Verifies the row, and returns its value.
+    pub(crate) fn value(&self) -> Result<Cow<'_, [u8]>, Error> {
+        self.view.value(self.key(), self.stored.value())
+    }
+
+    /// The checksum that [`Self::value`] compares with.
+    pub(crate) fn checksum(&self) -> [u8; CHECKSUM_BYTES] {
+        stored_checksum(self.key(), self.stored.value())
     }
 }
 

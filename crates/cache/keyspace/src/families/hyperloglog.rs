@@ -8,11 +8,13 @@ mod commands;
 mod dense;
 mod estimate;
 mod hash;
-mod registers;
 mod sketch;
 mod sparse;
 
 use crate::command::Handler;
+
+/// Number of registers.
+const REGISTERS: usize = 1 << 14;
 
 pub(super) const COMMANDS: &[(&str, Handler)] =
     &[("pfadd", commands::pfadd), ("pfcount", commands::pfcount), ("pfmerge", commands::pfmerge)];

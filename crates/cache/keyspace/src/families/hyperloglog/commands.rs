@@ -1,6 +1,6 @@
 //! `PFADD`, `PFCOUNT` and `PFMERGE`.
 
-use super::{estimate, registers::Registers, sketch, sparse::Corrupt};
+use super::{sketch, sparse::Corrupt};
 use crate::{call::Call, error::CommandError, keyspace::Keyspace, observers::Class};
 
 impl From<Corrupt> for CommandError {
@@ -70,21 +70,21 @@ fn count_one(call: &mut Call<'_, '_>) -> Result<u64, CommandError> {
 }
 
 fn count_union(call: &mut Call<'_, '_>) -> Result<u64, CommandError> {
-    let mut registers = Registers::new();
+    let mut union = None;
     for key in call.args.iter_from(1) {
         if let Some(bytes) = find(call.keyspace, key)? {
-            sketch::merge_into(bytes, &mut registers)?;
+            sketch::merge_into(bytes, &mut union)?;
         }
     }
-    Ok(estimate::from_registers(&registers))
+    Ok(union.map_or(Ok(0), |union| sketch::estimate(&union))?)
 }
 
 pub fn pfmerge(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
-    let (mut registers, mut is_dense) = (Registers::new(), false);
+    let (mut union, mut is_dense) = (None, false);
     for key in call.args.iter_from(1) {
         if let Some(bytes) = find(call.keyspace, key)? {
             is_dense |= sketch::is_dense(bytes);
-            sketch::merge_into(bytes, &mut registers)?;
+            sketch::merge_into(bytes, &mut union)?;
         }
     }
     let key = call.arg(1)?;
@@ -95,7 +95,9 @@ pub fn pfmerge(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
         if is_dense {
             sketch::make_dense(bytes)?;
         }
-        sketch::store_union(bytes, &registers)?;
+        if let Some(union) = &union {
+            sketch::store_union(bytes, union)?;
+        }
         sketch::forget_estimate(bytes);
         Ok::<_, Corrupt>(())
     })??;

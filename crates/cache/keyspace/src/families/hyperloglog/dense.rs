@@ -1,11 +1,14 @@
 //! The dense form of a HyperLogLog: six bits per register, packed from the lowest bit of each byte
 //! upwards.
 
-use super::registers::{REGISTERS, Registers};
+use super::REGISTERS;
+use std::array;
 
 const BITS: usize = 6;
 /// Total size of the packed registers, in bytes.
 pub const BYTES: usize = REGISTERS * BITS / 8;
+/// Size of the parts that are merged at once: the least for whole registers in vectors of 16 bytes.
+const BLOCK_BYTES: usize = 48;
 
 fn get(bytes: &[u8], register: usize) -> u8 {
     let (byte, shift) = (register * BITS / 8, register * BITS % 8);
@@ -29,46 +32,49 @@ pub fn raise(bytes: &mut [u8], register: usize, value: u8) -> bool {
     true
 }
 
-/// Spreads the eight registers in the low 48 bits of a word over its bytes.
-fn unpack(word: u64) -> [u8; 8] {
-    let halves = word & 0x00FF_FFFF | (word << 8) & 0x00FF_FFFF_0000_0000;
-    let pairs = halves & 0x0000_0FFF_0000_0FFF | (halves << 4) & 0x0FFF_0000_0FFF_0000;
-    (pairs & 0x003F_003F_003F_003F | (pairs << 2) & 0x3F00_3F00_3F00_3F00).to_le_bytes()
+/// Returns the values of all registers, eight at a time.
+pub fn values(bytes: &[u8]) -> impl Iterator<Item = [u8; 8]> {
+    bytes.as_chunks::<BITS>().0.iter().map(|packed| {
+        let mut word = [0; 8];
+        word[..BITS].copy_from_slice(packed);
+        let word = u64::from_le_bytes(word);
+        array::from_fn(|number| (word >> (number * BITS)) as u8 & 63)
+    })
 }
 
-/// The inverse of [`unpack`].
-fn pack(registers: [u8; 8]) -> u64 {
-    let word = u64::from_le_bytes(registers);
-    let pairs = word & 0x003F_003F_003F_003F | (word & 0x3F00_3F00_3F00_3F00) >> 2;
-    let halves = pairs & 0x0000_0FFF_0000_0FFF | (pairs & 0x0FFF_0000_0FFF_0000) >> 4;
-    halves & 0x00FF_FFFF | (halves & 0x00FF_FFFF_0000_0000) >> 8
-}
-
-/// Overwrites all packed registers.
-pub fn store(bytes: &mut [u8], registers: &Registers) {
-    for (packed, values) in
-        bytes.as_chunks_mut::<BITS>().0.iter_mut().zip(registers.0.as_chunks().0)
+/// Raises each register of `union` to its counterpart in `bytes`, without unpacking them.
+///
+/// Three words of 16 bits hold eight registers. Six of them lie within one word. The other two
+/// cross its end, so they lie within the words that begin one byte later.
+pub fn merge_into(bytes: &[u8], union: &mut [u8]) {
+    for (block, union) in
+        bytes.as_chunks::<BLOCK_BYTES>().0.iter().zip(union.as_chunks_mut::<BLOCK_BYTES>().0)
     {
-        packed.copy_from_slice(&pack(*values).to_le_bytes()[..BITS]);
+        // A copy stays in the processor's registers.
+        let block = *block;
+        raise_masked(&block, union, [63, 63 << 2, 63 << 4]);
+        raise_masked(&block, union, [63 << 6, 63 << 8, 63 << 10]);
     }
+    const CROSSING: [u16; 3] = [63 << 4, 63 << 6, 0];
+    let (blocks, rest) = bytes[1..].as_chunks::<BLOCK_BYTES>();
+    let (union_blocks, union_rest) = union[1..].as_chunks_mut::<BLOCK_BYTES>();
+    for (block, union) in blocks.iter().zip(union_blocks) {
+        raise_masked(block, union, CROSSING);
+    }
+    raise_masked(rest, union_rest, CROSSING);
 }
 
-/// Raises each of `registers` to its packed counterpart. Works in batches, so that the compiler can
-/// use vector instructions.
-pub fn merge_into(bytes: &[u8], registers: &mut Registers) {
-    const WORDS: usize = 32;
-    let (batches, _) = bytes.as_chunks::<{ WORDS * BITS }>();
-    for (batch, registers) in batches.iter().zip(registers.0.as_chunks_mut::<{ WORDS * 8 }>().0) {
-        let mut words = [[0; 8]; WORDS];
-        for (word, packed) in words.iter_mut().zip(batch.as_chunks::<BITS>().0) {
-            word[..BITS].copy_from_slice(packed);
-        }
-        for word in &mut words {
-            *word = unpack(u64::from_le_bytes(*word));
-        }
-        for (register, value) in registers.iter_mut().zip(words.as_flattened()) {
-            *register = (*register).max(*value);
-        }
+/// Raises one register in each word of a block. The masks repeat every three words.
+///
+/// Once it is inlined with constant masks, the compiler uses vector instructions.
+#[inline(always)]
+fn raise_masked(block: &[u8], union: &mut [u8], masks: [u16; 3]) {
+    let masks: [u16; BLOCK_BYTES / 2] = array::from_fn(|word| masks[word % 3]);
+    let words = union.as_chunks_mut().0.iter_mut().zip(block.as_chunks().0);
+    for ((word, other), mask) in words.zip(masks) {
+        let old = u16::from_le_bytes(*word);
+        let increase = (u16::from_le_bytes(*other) & mask).saturating_sub(old & mask);
+        *word = (old + increase).to_le_bytes();
     }
 }
 
@@ -80,13 +86,10 @@ mod tests {
     fn merging_keeps_the_greater_value_of_each_register() {
         let mut rng = base::Rng::from_seed([1; 32]);
         let [a, b] = [(); 2].map(|()| Vec::from_iter((0..BYTES).map(|_| rng.next_u64() as u8)));
-        let mut registers = Registers::new();
-        merge_into(&a, &mut registers);
-        merge_into(&b, &mut registers);
-        assert!((0..REGISTERS).all(|it| registers.0[it] == get(&a, it).max(get(&b, it))));
-
-        let mut stored = a;
-        store(&mut stored, &registers);
-        assert!((0..REGISTERS).all(|it| get(&stored, it) == registers.0[it]));
+        let expected = Vec::from_iter((0..REGISTERS).map(|it| get(&a, it).max(get(&b, it))));
+        for (bytes, mut union) in [(&a, b.clone()), (&b, a.clone())] {
+            merge_into(bytes, &mut union);
+            assert_eq!(Vec::from_iter(values(&union).flatten()), expected);
+        }
     }
 }

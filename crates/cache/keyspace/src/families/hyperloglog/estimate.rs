@@ -1,7 +1,7 @@
 //! Estimates the number of elements from the registers. Source: Otmar Ertl, arXiv:1702.01284,
 //! Algorithm 6.
 
-use super::registers::{REGISTERS, Registers};
+use super::{REGISTERS, dense};
 
 /// Counts registers by value: the entry at index `v` is the number of registers that hold `v`.
 pub type Histogram = [u32; 64];
@@ -9,14 +9,14 @@ pub type Histogram = [u32; 64];
 /// Greatest value that a register can have.
 const VALUE_MAX: usize = 64 - REGISTERS.trailing_zeros() as usize + 1;
 
-pub fn from_registers(registers: &Registers) -> u64 {
+pub fn from_dense(registers: &[u8]) -> u64 {
     /// Neighbours often have equal values. With a histogram for each, an increment need not wait
     /// for the one before.
     const LANES: usize = 8;
     let mut lanes: [Histogram; LANES] = [[0; _]; _];
-    for values in registers.0.as_chunks::<LANES>().0 {
+    for values in dense::values(registers) {
         for (histogram, value) in lanes.iter_mut().zip(values) {
-            histogram[usize::from(*value) % histogram.len()] += 1;
+            histogram[usize::from(value) % histogram.len()] += 1;
         }
     }
     estimate(&std::array::from_fn(|value| lanes.iter().map(|histogram| histogram[value]).sum()))

@@ -1,6 +1,6 @@
 //! Assigns elements to registers.
 
-use super::registers::REGISTERS;
+use super::REGISTERS;
 
 const INDEX_BITS: u32 = REGISTERS.trailing_zeros();
 const SEED: u64 = 0xadc8_3b19;

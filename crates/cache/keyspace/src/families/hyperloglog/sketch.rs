@@ -4,7 +4,6 @@ use super::{
     dense,
     estimate::{self, Histogram},
     hash,
-    registers::Registers,
     sparse::{self, Corrupt, Raised},
 };
 
@@ -61,36 +60,36 @@ pub fn make_dense(bytes: &mut Vec<u8>) -> Result<(), Corrupt> {
         return Ok(());
     }
     let mut registers = vec![0; dense::BYTES];
-    sparse::for_each_run(&bytes[HEAD..], |first, len, value| {
-        if value > 0 {
-            for register in first..first + len {
-                dense::raise(&mut registers, register, value);
-            }
-        }
-    })?;
+    sparse::merge_into(&bytes[HEAD..], &mut registers)?;
     bytes.truncate(HEAD);
     bytes.extend(registers);
     bytes[FORM] = DENSE;
     Ok(())
 }
 
-/// Merges the sketch into `registers`. The greater value of each register remains.
-pub fn merge_into(bytes: &[u8], registers: &mut Registers) -> Result<(), Corrupt> {
+/// Merges the sketch into `union`, which is a dense sketch, or `None` before the first one.
+pub fn merge_into(bytes: &[u8], union: &mut Option<Vec<u8>>) -> Result<(), Corrupt> {
+    let Some(union) = union else { return make_dense(union.insert(bytes.to_vec())) };
     if !is_dense(bytes) {
-        return sparse::merge_into(&bytes[HEAD..], registers);
+        return sparse::merge_into(&bytes[HEAD..], &mut union[HEAD..]);
     }
-    dense::merge_into(&bytes[HEAD..], registers);
+    dense::merge_into(&bytes[HEAD..], &mut union[HEAD..]);
     Ok(())
 }
 
-/// Stores `registers`, into which this sketch must have been merged.
-pub fn store_union(bytes: &mut Vec<u8>, registers: &Registers) -> Result<(), Corrupt> {
+/// Stores the registers of `union`, into which this sketch must have been merged.
+pub fn store_union(bytes: &mut Vec<u8>, union: &[u8]) -> Result<(), Corrupt> {
     if is_dense(bytes) {
-        dense::store(&mut bytes[HEAD..], registers);
+        bytes[HEAD..].copy_from_slice(&union[HEAD..]);
         return Ok(());
     }
-    for (register, value) in registers.0.iter().enumerate().filter(|(_, value)| **value > 0) {
-        raise(bytes, register, *value)?;
+    let groups = dense::values(&union[HEAD..]).enumerate();
+    for (group, values) in groups.filter(|(_, values)| *values != [0; 8]) {
+        for (register, value) in (group * values.len()..).zip(values) {
+            if value > 0 {
+                raise(bytes, register, value)?;
+            }
+        }
     }
     Ok(())
 }
@@ -113,9 +112,7 @@ pub fn store_estimate(bytes: &mut [u8], estimate: u64) {
 /// Estimates the number of elements.
 pub fn estimate(bytes: &[u8]) -> Result<u64, Corrupt> {
     if is_dense(bytes) {
-        let mut registers = Registers::new();
-        dense::merge_into(&bytes[HEAD..], &mut registers);
-        return Ok(estimate::from_registers(&registers));
+        return Ok(estimate::from_dense(&bytes[HEAD..]));
     }
     let mut histogram: Histogram = [0; 64];
     sparse::for_each_run(&bytes[HEAD..], |_, len, value| {
@@ -128,6 +125,36 @@ pub fn estimate(bytes: &[u8]) -> Result<u64, Corrupt> {
 mod tests {
     use super::*;
     use proptest::prelude::*;
+    use std::ops::Range;
+
+    fn sketch(elements: Range<u32>) -> Vec<u8> {
+        let mut bytes = empty();
+        for element in elements {
+            add(&mut bytes, &element.to_le_bytes()).expect("a valid sketch");
+        }
+        bytes
+    }
+
+    fn dense_sketch(elements: Range<u32>) -> Vec<u8> {
+        let mut bytes = sketch(elements);
+        make_dense(&mut bytes).expect("a valid sketch");
+        bytes
+    }
+
+    #[test]
+    fn union_of_any_forms_has_all_elements() {
+        let forms = [sketch, dense_sketch];
+        for (first, second) in forms.into_iter().flat_map(|it| forms.map(|other| (it, other))) {
+            let mut target = first(0..200);
+            let mut union = None;
+            for source in [&target, &second(100..300)] {
+                merge_into(source, &mut union).expect("a valid sketch");
+            }
+            store_union(&mut target, &union.expect("two sources")).expect("a valid sketch");
+            make_dense(&mut target).expect("a valid sketch");
+            assert_eq!(target, dense_sketch(0..300));
+        }
+    }
 
     /// The sparse and the dense form must have equal registers after each added element.
     #[test]
@@ -152,7 +179,8 @@ mod tests {
             let mut bytes = b"HYLL\x01\0\0\0\0\0\0\0\0\0\0\0".to_vec();
             bytes.extend(runs);
             let _ = estimate(&bytes);
-            let _ = merge_into(&bytes, &mut Registers::new());
+            let _ = merge_into(&bytes, &mut None);
+            let _ = merge_into(&bytes, &mut Some(dense_sketch(0..1)));
             let _ = add(&mut bytes, &element.to_le_bytes());
             let _ = make_dense(&mut bytes);
         }

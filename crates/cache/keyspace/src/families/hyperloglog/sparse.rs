@@ -4,7 +4,7 @@
 //! for up to 4 registers with a value of up to 32. The stored lengths `l` and values `v` are one
 //! less than the real ones.
 
-use super::registers::{REGISTERS, Registers};
+use super::{REGISTERS, dense};
 
 /// Greatest register value that a run can have.
 const VALUE_MAX: u8 = 32;
@@ -141,11 +141,13 @@ pub fn for_each_run(
     if first == REGISTERS && bytes.is_empty() { Ok(()) } else { Err(Corrupt) }
 }
 
-/// Merges these runs into `registers`. The greater value of each register remains.
-pub fn merge_into(bytes: &[u8], registers: &mut Registers) -> Result<(), Corrupt> {
+/// Merges these runs into dense `registers`. The greater value of each register remains.
+pub fn merge_into(bytes: &[u8], registers: &mut [u8]) -> Result<(), Corrupt> {
     for_each_run(bytes, |first, len, value| {
         if value > 0 {
-            (first..first + len).for_each(|register| registers.raise(register, value));
+            for register in first..first + len {
+                dense::raise(registers, register, value);
+            }
         }
     })
 }

@@ -274,6 +274,18 @@ impl KeyMap {
         locations.chunks(TOUCHED).for_each(|locations| self.touch_some(locations));
     }
 
+    /// Locates and prefetches the next [`TOUCHED`] keys of a command, and returns their locations.
+    pub fn touch_keys<'k>(&self, keys: impl Iterator<Item = &'k [u8]>) -> [KeyLocation; TOUCHED] {
+        let mut locations = [KeyLocation::default(); TOUCHED];
+        let mut len = 0;
+        for (at, key) in locations.iter_mut().zip(keys) {
+            *at = self.locate(key);
+            len += 1;
+        }
+        self.touch_some(&locations[..len]);
+        locations
+    }
+
     /// Prefetches one batch. Each loop does one step of the lookup for all keys, so that the
     /// processor can overlap their cache misses.
     fn touch_some(&self, locations: &[KeyLocation]) {

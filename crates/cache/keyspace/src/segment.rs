@@ -527,7 +527,7 @@ impl<V: Object> Segment<V> {
     }
 
     /// Replaces the value and the expiry of an entry. This can reorder the entries. Returns the old
-    /// value if it was in `objects`.
+    /// value if it was in `objects`. `has_room` must be true.
     pub fn replace(
         &mut self,
         number: usize,
@@ -541,6 +541,14 @@ impl<V: Object> Segment<V> {
             Content::Bytes(value) if head.flags == flags && value.len() <= head.value_len => {
                 self.overwrite(&head, value, expires_at);
                 None
+            }
+            Content::Object(value) if head.flags & IS_OBJECT != 0 => {
+                let (size, earliest_expiry) = (value.heap_size(), value.earliest_expiry());
+                let object = self.object_mut(number).expect("an entry refers to its object");
+                let old = std::mem::replace(object, value);
+                self.changed_object(old.heap_size(), size, earliest_expiry);
+                self.set_expiry(number, expires_at);
+                Some(old)
             }
             content => {
                 let (tag, access) = (self.tags[number], self.access(number));

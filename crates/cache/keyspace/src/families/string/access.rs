@@ -3,7 +3,7 @@
 use crate::{
     call::Call,
     error::CommandError,
-    key_map::{KeyLocation, TOUCHED},
+    key_map::TOUCHED,
     observers::Class,
     segment::{Entry, Stored},
 };
@@ -46,12 +46,8 @@ pub fn getdel(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
 pub fn mget(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     call.reply.array(call.args.len() - 1);
     for first in (1..call.args.len()).step_by(TOUCHED) {
-        let keys = call.args.iter_from(first).take(TOUCHED);
-        let mut locations = [KeyLocation::default(); TOUCHED];
-        for (at, key) in locations.iter_mut().zip(keys.clone()) {
-            *at = call.keyspace.locate(key);
-        }
-        call.keyspace.keys.touch(&locations[..keys.len()]);
+        let keys = call.args.iter_from(first);
+        let locations = call.keyspace.keys.touch_keys(keys.clone());
         for (at, key) in locations.into_iter().zip(keys) {
             match call.keyspace.entry(at, key) {
                 Some(Entry { value: Stored::Bytes(value), .. }) => call.reply.bulk(value),

@@ -5,7 +5,11 @@ use super::{
     options::{Expiry, Options, TimeUnit},
 };
 use crate::{
-    call::Call, error::CommandError, key_map::KeyLocation, observers::Class, segment::NEVER,
+    call::Call,
+    error::CommandError,
+    key_map::{KeyLocation, TOUCHED},
+    observers::Class,
+    segment::NEVER,
 };
 
 pub fn set(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
@@ -170,10 +174,14 @@ fn check_pairs(call: &Call<'_, '_>) -> Result<(), CommandError> {
 
 fn set_all(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     check_pairs(call)?;
-    let mut words = call.args.iter_from(1);
-    while let (Some(key), Some(value)) = (words.next(), words.next()) {
-        call.keyspace.set_string(call.keyspace.locate(key), key, value, NEVER);
-        call.keyspace.changed(key, Class::String, "set");
+    for first in (1..call.args.len()).step_by(2 * TOUCHED) {
+        let keys = call.args.iter_from(first).step_by(2);
+        let values = call.args.iter_from(first + 1).step_by(2);
+        let locations = call.keyspace.keys.touch_keys(keys.clone());
+        for ((at, key), value) in locations.into_iter().zip(keys).zip(values) {
+            call.keyspace.set_string(at, key, value, NEVER);
+            call.keyspace.changed(key, Class::String, "set");
+        }
     }
     Ok(())
 }

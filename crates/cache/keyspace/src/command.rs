@@ -39,6 +39,8 @@ pub struct Command {
     pub arity: i32,
     /// Flags, as `COMMAND` shows them.
     pub flags: Vec<Flag>,
+    /// The same flags, one bit each. A command in a transaction or script is asked for many.
+    flag_bits: u32,
     /// Positions of the keys among the arguments.
     pub keys: KeyRange,
     /// ACL categories of the command, without the leading `@`.
@@ -101,6 +103,7 @@ impl Command {
             is_short: flags.contains(&Flag::Fast) || group == "string" && name != "lcs",
             denies_oom: flags.contains(&Flag::DenyOom),
             has_one_key: keys == [1, 1, 1] && !flags.contains(&Flag::MovableKeys),
+            flag_bits: flags.iter().fold(0, |bits, flag| bits | flag.bit()),
             flags,
             handler: families::handler(name),
         })
@@ -109,7 +112,7 @@ impl Command {
     /// Whether the command has a flag.
     #[must_use]
     pub fn has(&self, flag: Flag) -> bool {
-        self.flags.contains(&flag)
+        self.flag_bits & flag.bit() != 0
     }
 
     /// Whether the store implements this command. Other commands, such as `WATCH`, are handled by

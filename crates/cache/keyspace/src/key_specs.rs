@@ -149,6 +149,16 @@ pub(crate) fn narrower_use(command: &str, args: Arguments<'_>) -> Option<Use> {
 mod tests {
     use crate::{OwnedArguments, command};
 
+    /// Routing takes the first argument of these commands, without reading their specifications.
+    #[test]
+    fn command_with_one_key_has_it_first() {
+        let args: OwnedArguments = [&b"1"[..]; 8].into_iter().collect();
+        for command in command::all().iter().filter(|command| command.has_one_key) {
+            let keys = command.keys_in(args.borrow());
+            assert!(!keys.is_empty() && keys.iter().all(|key| key.0 == 1), "{}", command.name);
+        }
+    }
+
     /// The expected keys are the replies of `COMMAND GETKEYS` in Redis.
     #[test]
     fn keys_are_found_as_in_redis() {

@@ -294,7 +294,7 @@ impl Session {
             state.observe_denial(self, Origin::Client, &output[start..]);
             return state.keyspace.serve_waiting();
         }
-        if let Err(error) = self.dispatch(args, at, state, output) {
+        if let Err(error) = self.dispatch(args, command, at, state, output) {
             if let Ok(command) = commands::resolve(args) {
                 state.timing.count_rejection(command);
                 // Replicas and health checks send `PING` before their login.
@@ -321,7 +321,7 @@ impl Session {
     /// closes the connection.
     fn run_for_replica(&mut self, args: Arguments<'_>, state: &mut StoreState) {
         if !args[0].eq_ignore_ascii_case(b"replconf")
-            || self.dispatch(args, KeyLocation::default(), state, &mut Vec::new()).is_err()
+            || self.dispatch(args, None, KeyLocation::default(), state, &mut Vec::new()).is_err()
         {
             self.close();
         }
@@ -338,10 +338,11 @@ impl Session {
     }
 
     /// Runs or queues a request with all checks. Returns an error only if the request is refused
-    /// before it runs.
+    /// before it runs. `found` is the command with the request's name, if the caller knows it.
     fn dispatch(
         &mut self,
         args: Arguments<'_>,
+        found: Option<&'static Command>,
         at: KeyLocation,
         state: &mut StoreState,
         output: &mut Vec<u8>,
@@ -356,7 +357,7 @@ impl Session {
         }
         self.limit_commands_before_login()?;
         self.asking = if self.asking == Asking::Next { Asking::Present } else { Asking::No };
-        let command = self.admit(args).map_err(|error| self.reject(args, error, state))?;
+        let command = self.admit(args, found).map_err(|error| self.reject(args, error, state))?;
         if let Err(redirect) = self.check_slot(command, args, state) {
             self.fail_transaction(args, state);
             return Err(redirect.into());
@@ -568,8 +569,15 @@ impl Session {
     }
 
     /// Checks whether the connection may send this command now.
-    fn admit(&self, args: Arguments<'_>) -> Result<&'static Command, CommandError> {
-        let command = commands::resolve(args)?;
+    fn admit(
+        &self,
+        args: Arguments<'_>,
+        found: Option<&'static Command>,
+    ) -> Result<&'static Command, CommandError> {
+        let command = match found {
+            Some(command) if !command.is_container => command,
+            Some(_) | None => commands::resolve(args)?,
+        };
         if !command.accepts(args.len()) {
             return Err(CommandError::Arity(command.name));
         }

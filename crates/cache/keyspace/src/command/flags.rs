@@ -52,6 +52,10 @@ impl Flag {
         NAMES.iter().find(|(known, _)| *known == name).map(|(_, flag)| *flag)
     }
 
+    pub(super) fn bit(self) -> u32 {
+        1 << self as u32
+    }
+
     /// Name in the table of commands and in the reply to `COMMAND`.
     #[must_use]
     pub fn name(self) -> &'static str {

@@ -97,9 +97,13 @@ struct Request<'a> {
 
 impl<'a> Request<'a> {
     fn add(&mut self, command: &Command, args: Arguments<'a>) {
-        let keys = command.keys_in(args).into_iter();
         let earlier = self.keys.len();
-        self.keys.extend(keys.filter_map(|(number, _)| args.get(number)));
+        if command.has_one_key {
+            self.keys.extend(command.first_key(args));
+        } else {
+            let keys = command.keys_in(args).into_iter();
+            self.keys.extend(keys.filter_map(|(number, _)| args.get(number)));
+        }
         self.access.writes |= command.is_write;
         self.access.asking |= command.has(Flag::Asking);
         let has_channels = SHARDED_CHANNELS.contains(&command.name);

@@ -57,13 +57,15 @@ impl<'a> Call<'_, 'a> {
 #[must_use]
 pub fn parse_integer(text: &[u8]) -> Option<i64> {
     let digits = text.strip_prefix(b"-").unwrap_or(text);
-    let canonical = match digits {
-        [b'0'] => text.len() == 1,
-        [b'1'..=b'9', rest @ ..] => rest.iter().all(u8::is_ascii_digit),
-        _ => false,
-    };
-    // The text contains only ASCII characters here.
-    if canonical { std::str::from_utf8(text).ok()?.parse().ok() } else { None }
+    if !matches!(digits, [b'1'..=b'9', ..]) {
+        return (text == b"0").then_some(0);
+    }
+    let mut size = 0_u64;
+    for digit in digits {
+        let digit = char::from(*digit).to_digit(10)?;
+        size = size.checked_mul(10)?.checked_add(digit.into())?;
+    }
+    if digits.len() < text.len() { 0_i64.checked_sub_unsigned(size) } else { size.try_into().ok() }
 }
 
 /// Reads a floating point number. Accepts `inf`, but not `nan` or numbers that are out of range for
@@ -88,6 +90,8 @@ mod tests {
             ("9223372036854775807", Some(i64::MAX)),
             ("-9223372036854775808", Some(i64::MIN)),
             ("9223372036854775808", None),
+            ("-9223372036854775809", None),
+            ("18446744073709551617", None),
             ("-0", None),
             ("01", None),
             ("+1", None),

@@ -147,7 +147,8 @@ impl Keyspace {
             return;
         }
         self.keys.set_expiry(at, key, time);
-        self.effects.name([&b"PEXPIREAT"[..], key, time.to_string().as_bytes()]);
+        let mut digits = itoa::Buffer::new();
+        self.effects.name([&b"PEXPIREAT"[..], key, digits.format(time).as_bytes()]);
         self.changed(key, Class::Generic, "expire");
     }
 

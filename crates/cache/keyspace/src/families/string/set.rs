@@ -93,7 +93,8 @@ fn store(
     call.keyspace.set_string(at, key, value, expires_at.unwrap_or(kept));
     match expires_at {
         Some(time) => {
-            let time = time.to_string();
+            let mut digits = itoa::Buffer::new();
+            let time = digits.format(time);
             call.keyspace.effects.name([&b"SET"[..], key, value, b"PXAT", time.as_bytes()]);
         }
         None if expiry == Expiry::Keep => {

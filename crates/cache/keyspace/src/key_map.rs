@@ -191,6 +191,11 @@ impl KeyMap {
         self.table(at.slot).find(at.at, key)
     }
 
+    /// See [`Table::find_again`].
+    pub fn find_again(&self, at: KeyLocation, number: usize) -> Found<'_, Value> {
+        self.table(at.slot).find_again(at.at, number)
+    }
+
     /// Stores a value. Returns `None` if the key is new. Otherwise, the inner option contains the
     /// former value, unless that value was stored inline (a short string under a short key).
     pub fn set(

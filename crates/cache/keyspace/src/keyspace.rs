@@ -18,6 +18,7 @@ use crate::{
     pubsub::PubSub,
     reply::ReplyWriter,
     segment::{Content, Entry, NEVER, Stored},
+    table::Found,
     trash::{self, Trash},
     usage::{Lookups, Usage},
     value::{Collection, Shapes, Value},
@@ -429,41 +430,46 @@ impl Keyspace {
         self.effects.take(log);
     }
 
+    /// Finds an entry that has not expired, and returns its number for [`KeyMap::find_again`]. A
+    /// reference would keep `self` borrowed while an expired key is removed.
+    fn find_live(&mut self, at: KeyLocation, key: &[u8]) -> Option<usize> {
+        let found = self.keys.find(at, key)?;
+        if found.first_expiry() > self.now.unix_ms {
+            return Some(found.number);
+        }
+        self.expire_on_access(at, key);
+        if self.is_hidden(at, key) {
+            return None;
+        }
+        self.keys.find(at, key).map(|found| found.number)
+    }
+
+    /// Like [`Self::find_live`], but counts a hit or a miss.
+    fn find_counted(&mut self, at: KeyLocation, key: &[u8]) -> Option<Found<'_, Value>> {
+        let Some(number) = self.find_live(at, key) else {
+            self.usage.lookups.misses += 1;
+            return None;
+        };
+        self.usage.lookups.hits += 1;
+        Some(self.keys.find_again(at, number))
+    }
+
     /// Returns an entry that has not expired, without marking it as used.
     pub(crate) fn peek(&mut self, at: KeyLocation, key: &[u8]) -> Option<Entry<'_, Value>> {
-        if self.keys.find(at, key)?.first_expiry() <= self.now.unix_ms {
-            self.expire_on_access(at, key);
-            if self.is_hidden(at, key) {
-                return None;
-            }
-        }
-        self.keys.find(at, key).map(|found| found.entry())
+        let number = self.find_live(at, key)?;
+        Some(self.keys.find_again(at, number).entry())
     }
 
     /// Like [`Self::peek`], but counts a hit or a miss, as Redis does for `EXISTS` or `TTL`.
     pub(crate) fn peek_counted(&mut self, at: KeyLocation, key: &[u8]) -> Option<Entry<'_, Value>> {
-        if self.peek(at, key).is_none() {
-            self.usage.lookups.misses += 1;
-            return None;
-        }
-        self.usage.lookups.hits += 1;
-        self.keys.find(at, key).map(|found| found.entry())
+        self.find_counted(at, key).map(|found| found.entry())
     }
 
     /// Returns an entry that has not expired, and marks it as used.
     pub(crate) fn entry(&mut self, at: KeyLocation, key: &[u8]) -> Option<Entry<'_, Value>> {
-        // Counts a miss in advance. The count is corrected below if the key is found.
-        self.usage.lookups.misses += 1;
-        if self.keys.find(at, key)?.first_expiry() <= self.now.unix_ms {
-            self.expire_on_access(at, key);
-            if self.is_hidden(at, key) {
-                return None;
-            }
-        }
-        let found = self.keys.find(at, key)?;
-        self.usage.lookups.misses -= 1;
-        self.usage.lookups.hits += 1;
-        found.set_access(self.access);
+        let access = self.access;
+        let found = self.find_counted(at, key)?;
+        found.set_access(access);
         Some(found.entry())
     }
 

@@ -64,7 +64,8 @@ impl<V> Default for Table<V> {
 /// An entry and its place in a segment.
 pub(crate) struct Found<'a, V> {
     segment: &'a Segment<V>,
-    number: usize,
+    /// Valid until the table changes.
+    pub number: usize,
 }
 
 impl<'a, V: Object> Found<'a, V> {
@@ -208,6 +209,11 @@ impl<V: Object> Table<V> {
         Some(Found { segment, number })
     }
 
+    /// Returns an entry again without a search, by its [`Found::number`].
+    pub fn find_again(&self, at: Location, number: usize) -> Found<'_, V> {
+        Found { segment: self.segment(at).expect("the entry was found"), number }
+    }
+
     pub fn get(&self, at: Location, key: &[u8]) -> Option<Entry<'_, V>> {
         self.find(at, key).map(|found| found.entry())
     }
@@ -293,13 +299,13 @@ impl<V: Object> Table<V> {
         hasher: &KeyHasher,
     ) -> bool {
         let Some(found) = self.find(at, key) else { return false };
+        let mut number = found.number;
         if !found.segment.has_room() {
             self.split(at.position, hasher);
+            number = self.find(at, key).expect("a split keeps all keys").number;
         }
-        self.update(at.position, |segment| {
-            let number = segment.find(at.tag, key);
-            number.map(|number| segment.set_expiry(number, expires_at)).is_some()
-        })
+        self.update(at.position, |segment| segment.set_expiry(number, expires_at));
+        true
     }
 
     fn split(&mut self, position: u64, hasher: &KeyHasher) {
@@ -331,9 +337,8 @@ impl<V: Object> Table<V> {
         key: &[u8],
         change: impl FnOnce(&mut V) -> R,
     ) -> Option<R> {
-        self.find(at, key)?;
+        let number = self.find(at, key)?.number;
         self.update(at.position, |segment| {
-            let number = segment.find(at.tag, key)?;
             let object = segment.object_mut(number)?;
             let before = object.heap_size();
             let result = change(object);
@@ -346,11 +351,9 @@ impl<V: Object> Table<V> {
     /// Removes a key. Returns `None` if the key does not exist. The inner option is the former
     /// value, if it was an object.
     pub fn remove(&mut self, at: Location, key: &[u8]) -> Option<Option<V>> {
-        self.find(at, key)?;
-        let (object, left) = self.update(at.position, |segment| {
-            let number = segment.find(at.tag, key)?;
-            Some((segment.remove(number), segment.len()))
-        })?;
+        let number = self.find(at, key)?.number;
+        let (object, left) =
+            self.update(at.position, |segment| (segment.remove(number), segment.len()));
         self.len -= 1;
         if self.len == 0 {
             *self = Self::default();

@@ -9,6 +9,7 @@ use crate::{
         response::Response,
     },
 };
+use base::Repeated;
 use naming::{Instance, ServiceKey, ServiceView};
 use serde::Serialize;
 use std::{collections::BTreeMap, sync::Arc};
@@ -23,7 +24,7 @@ struct ListTargets {
     service: Option<String>,
 }
 
-/// Labels that every target has. `Targets::add` has their values in the same order.
+/// Labels that every target has. `LabelWriter::write` has their values in the same order.
 const OWN_LABELS: [&str; 5] = [
     "__meta_namespaceId",
     "__meta_groupName",
@@ -35,8 +36,45 @@ const OWN_LABELS: [&str; 5] = [
 const TARGET_BYTES: usize = 160;
 
 /// Writes the list as JSON, without an allocation for each instance.
-struct Targets<'a> {
-    json: Vec<u8>,
+fn encode(services: &[Arc<ServiceView>]) -> Vec<u8> {
+    let mut json = Vec::with_capacity(services.iter().map(|view| size_of_targets(view)).sum());
+    let (mut labels, mut writer) = (Repeated::default(), LabelWriter::new());
+    json.push(b'[');
+    for view in services {
+        for instance in view.instances.iter() {
+            json.extend_from_slice(br#"{"targets":["#);
+            write_address(&mut json, instance);
+            json.extend_from_slice(br#"],"labels":{"#);
+            let Instance { cluster_name: cluster, healthy, metadata, .. } = &**instance;
+            let values = LabelValues { service: &view.key, cluster, healthy: *healthy, metadata };
+            labels.write(&mut json, values, |json, values| writer.write(json, values));
+            json.extend_from_slice(b"}},");
+        }
+    }
+    json.pop_if(|last| *last == b',');
+    json.push(b']');
+    json
+}
+
+fn write_address(json: &mut Vec<u8>, instance: &Instance) {
+    let (host, port) = (base::bare_host(&instance.ip), instance.port);
+    if host.contains(':') {
+        write_text(json, &format_args!("[{host}]:{port}"));
+    } else {
+        write_text(json, &format_args!("{host}:{port}"));
+    }
+}
+
+/// Everything that the labels of a target depend on.
+#[derive(PartialEq)]
+struct LabelValues<'a> {
+    service: &'a ServiceKey,
+    cluster: &'a Arc<str>,
+    healthy: bool,
+    metadata: &'a Arc<BTreeMap<Arc<str>, Arc<str>>>,
+}
+
+struct LabelWriter<'a> {
     /// The metadata keys of the last instance. The instances of a service mostly have the same.
     keys: Vec<&'a str>,
     /// The sorted labels for these keys, each with its place in `values`.
@@ -44,48 +82,29 @@ struct Targets<'a> {
     values: Vec<&'a str>,
 }
 
-impl<'a> Targets<'a> {
-    fn encode(services: &'a [Arc<ServiceView>]) -> Vec<u8> {
-        let instances =
-            || services.iter().flat_map(|view| view.instances.iter().map(|it| (&view.key, &**it)));
-        let size = instances().map(|(service, instance)| size_of_target(service, instance)).sum();
-        let (json, labels) = (Vec::with_capacity(size), labels(&[]));
-        let mut targets = Self { json, keys: Vec::new(), labels, values: Vec::new() };
-        targets.json.push(b'[');
-        instances().for_each(|(service, instance)| targets.add(service, instance));
-        targets.close(b"]");
-        targets.json
+impl<'a> LabelWriter<'a> {
+    fn new() -> Self {
+        Self { keys: Vec::new(), labels: labels(&[]), values: Vec::new() }
     }
 
-    fn add(&mut self, service: &'a ServiceKey, instance: &'a Instance) {
-        let keys = instance.metadata.keys().map(|key| &**key);
+    fn write(&mut self, json: &mut Vec<u8>, values: &LabelValues<'a>) {
+        let LabelValues { service, cluster, healthy, metadata } = *values;
+        let keys = metadata.keys().map(|key| &**key);
         if !keys.clone().eq(self.keys.iter().copied()) {
             self.keys = keys.collect();
             self.labels = labels(&self.keys);
         }
-        let healthy = if instance.healthy { "true" } else { "false" };
+        let healthy = if healthy { "true" } else { "false" };
         let ServiceKey { namespace, group, name } = service;
         self.values.clear();
-        self.values.extend(instance.metadata.values().map(|value| &**value));
-        self.values.extend([&**namespace, group, name, &instance.cluster_name, healthy]);
-
-        let (host, port) = (base::bare_host(&instance.ip), instance.port);
-        let (open, close) = if host.contains(':') { ("[", "]") } else { ("", "") };
-        self.json.extend_from_slice(br#"{"targets":["#);
-        write_text(&mut self.json, &format_args!("{open}{host}{close}:{port}"));
-        self.json.extend_from_slice(br#"],"labels":{"#);
+        self.values.extend(metadata.values().map(|value| &**value));
+        self.values.extend([&**namespace, group, name, cluster, healthy]);
         for (label, place) in &self.labels {
-            self.json.extend_from_slice(label.as_bytes());
-            write_text(&mut self.json, self.values[*place]);
-            self.json.push(b',');
+            json.extend_from_slice(label.as_bytes());
+            write_text(json, self.values[*place]);
+            json.push(b',');
         }
-        self.close(b"}},");
-    }
-
-    /// Ends a list or an object, in place of the comma after its last item.
-    fn close(&mut self, end: &[u8]) {
-        self.json.pop_if(|last| *last == b',');
-        self.json.extend_from_slice(end);
+        json.pop();
     }
 }
 
@@ -94,11 +113,15 @@ fn write_text(json: &mut Vec<u8>, text: &(impl Serialize + ?Sized)) {
 }
 
 /// An estimate, which spares the copies of a growing buffer.
-fn size_of_target(service: &ServiceKey, instance: &Instance) -> usize {
-    let names = [&service.namespace, &service.group, &service.name];
-    let texts = names.into_iter().chain([&instance.ip, &instance.cluster_name]);
+fn size_of_targets(view: &ServiceView) -> usize {
+    let ServiceKey { namespace, group, name } = &view.key;
+    let common = TARGET_BYTES + namespace.len() + group.len() + name.len();
+    view.instances.iter().map(|instance| common + size_of_texts(instance)).sum()
+}
+
+fn size_of_texts(instance: &Instance) -> usize {
     let pairs = instance.metadata.iter().map(|(key, value)| key.len() + value.len() + 8);
-    TARGET_BYTES + texts.map(|text| text.len()).chain(pairs).sum::<usize>()
+    instance.ip.len() + instance.cluster_name.len() + pairs.sum::<usize>()
 }
 
 /// Each label as a key of JSON, which needs no escapes. Of keys with the same label, the last
@@ -159,6 +182,6 @@ impl ListTargets {
                 && readable.has_service(&key.namespace, &key.group, &key.name)
         };
         let found = context.views.services(self.namespace.as_deref(), &matches, 0, usize::MAX);
-        respond(Response::encoded_json(Targets::encode(&found.items).into()))
+        respond(Response::encoded_json(encode(&found.items).into()))
     }
 }

@@ -61,6 +61,30 @@ fn ipv6_target_has_one_pair_of_brackets() {
     }
 }
 
+#[test]
+fn target_has_the_same_labels_beside_similar_ones() {
+    let list = |instances: &[&str]| {
+        let mut registry = Registry::new();
+        for instance in instances {
+            registry.http(&format!("POST /nacos/v1/ns/instance?ip=10.0.0.1&{instance}"));
+        }
+        let list = registry.http("GET /nacos/prometheus");
+        list[list.find('[').expect("a list") + 1..list.rfind(']').expect("a list")].to_owned()
+    };
+    let instances = [
+        "serviceName=s&port=1&metadata=a%3D1",
+        "serviceName=s&port=2&metadata=a%3D1",
+        "serviceName=s&port=3&metadata=a%3D2",
+        "serviceName=s&port=4&metadata=b%3D2",
+        "serviceName=s&port=5&metadata=b%3D2&clusterName=east",
+        "serviceName=t&port=6&metadata=b%3D2&clusterName=east",
+        "serviceName=t&port=7&metadata=b%3D2&clusterName=east&healthy=false",
+    ];
+    let together = list(&instances);
+    assert_eq!(together.matches("targets").count(), instances.len());
+    assert_eq!(together, instances.map(|instance| list(&[instance])).join(","));
+}
+
 /// Labels of an instance with this metadata, as `name=value`, without those that every target has.
 fn metadata_labels(metadata: &str) -> Vec<String> {
     let labels = |metadata: &str| {

@@ -76,20 +76,35 @@ pub(crate) fn request(principal: &Principal, by: QuotaOwner, uri: Arc<str>) -> a
     ask::Read { by, from: None, read }
 }
 
-/// Merges the responses of all nodes. If this node answered with a problem, such as an unknown
-/// service, returns that response as the error. Status 410 is an exception: it means that this node
-/// no longer stores the state at the requested time. The responses of the other nodes are then
-/// merged, if there are any.
+/// Merges the responses of all nodes. For the error, see [`parse`].
 pub(crate) fn merge<T: Merge>(
     views: &dyn Views,
     own: NodeId,
-    Gathered { found: responses, mut silent }: Responses,
+    mut responses: Responses,
 ) -> Result<T, NodeResponse> {
+    if !T::SKIPS_STOPPED_NODES {
+        note_stopped_nodes(views, &mut responses);
+    }
+    let (parts, silent) = parse(views, own, responses)?;
+    Ok(T::merge(parts.into_iter().map(|(_, part)| part).collect(), silent))
+}
+
+/// Parsed responses by node, and the names of the nodes that have sent none.
+type Parts<T> = (Vec<(NodeId, T)>, Vec<String>);
+
+/// Parses the responses of all nodes. If this node answered with a problem, such as an unknown
+/// service, returns that response as the error. Status 410 is an exception: it means that this node
+/// no longer stores the state at the requested time. The responses of the other nodes are then
+/// returned, if there are any.
+pub(crate) fn parse<T: DeserializeOwned>(
+    views: &dyn Views,
+    own: NodeId,
+    Gathered { found: responses, mut silent }: Responses,
+) -> Result<Parts<T>, NodeResponse> {
     let (mut parts, mut too_old) = (Vec::new(), None);
-    let answered: Vec<NodeId> = responses.iter().map(|(node, _)| *node).collect();
     for (node, response) in responses {
-        match serde_json::from_slice(response.body.as_bytes()) {
-            Ok(part) if response.status == 200 => parts.push(part),
+        match serde_json::from_str(&response.body) {
+            Ok(part) if response.status == 200 => parts.push((node, part)),
             Ok(_) | Err(_) if node == own && response.status == 410 => {
                 silent.push(node);
                 too_old = Some(response);
@@ -101,12 +116,14 @@ pub(crate) fn merge<T: Merge>(
     if let Some(response) = too_old.filter(|_| parts.is_empty()) {
         return Err(response);
     }
-    if !T::SKIPS_STOPPED_NODES {
-        silent.extend(stopped_nodes(views).filter(|node| !answered.contains(node)));
-    }
     silent.sort_unstable();
     silent.dedup();
-    Ok(T::merge(parts, names::of_nodes(views).of_all(&silent)))
+    Ok((parts, names::of_nodes(views).of_all(&silent)))
+}
+
+/// Counts the [`stopped_nodes`] as silent, unless they have answered.
+pub(crate) fn note_stopped_nodes(views: &dyn Views, Gathered { found, silent }: &mut Responses) {
+    silent.extend(stopped_nodes(views).filter(|node| found.iter().all(|(it, _)| it != node)));
 }
 
 /// Other members that have stopped in order. A read of all nodes does not ask them, so its reply

@@ -105,6 +105,7 @@ fn parse_example(
         body: Bytes::from_static(body.as_bytes()),
         uri: http::Uri::default(),
         node_only: true,
+        is_part: false,
         conditions: Vec::new(),
     };
     let plan = route.plan(&mut request)?;

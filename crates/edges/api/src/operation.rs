@@ -37,6 +37,8 @@ pub(crate) struct HttpRequest {
     /// Whether only this node answers: the client has sent `node=`, or another node has forwarded
     /// the read.
     pub(crate) node_only: bool,
+    /// Whether a node has sent the request, to merge the response with those of the other nodes.
+    pub(crate) is_part: bool,
     /// The conditions that the parser has taken.
     pub(crate) conditions: Vec<Condition>,
 }

@@ -287,6 +287,8 @@ impl Session {
         let mut params = Params::parse(head.uri.query().unwrap_or_default())?;
         let node = if route.can_ask_node() { params.node(views)? } else { None };
         let node_only = of_node.is_some() || node.is_some();
+        // Only a request that is passed on as a whole has the address of its client.
+        let is_part = of_node.is_some() && address.is_empty();
         let other_node = node.filter(|node| *node != self.facts.connection.node);
         // A watch begins on this thread, because it would miss the changes during a worker's step.
         let cost = if other_node.is_some() || params.is_watch() { Cost::Light } else { route.cost };
@@ -314,6 +316,7 @@ impl Session {
                     body,
                     uri,
                     node_only,
+                    is_part,
                     conditions,
                 };
                 self.plan(views, route, request)?

@@ -7,6 +7,7 @@ mod fake_cache;
 mod fake_provider;
 mod fake_review;
 mod fake_shards;
+mod instance_lists;
 mod limits;
 mod links;
 mod permissions;

@@ -62,7 +62,8 @@ impl InstanceList {
     }
 
     /// A checksum that is equal for lists with equal instances.
-    pub(crate) fn checksum(&self) -> u64 {
+    #[must_use]
+    pub fn checksum(&self) -> u64 {
         self.checksum
     }
 

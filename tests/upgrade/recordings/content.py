@@ -47,6 +47,7 @@ class Content:
         self.write_rollout(name)
         self.write_reviews(name)
         self.write_registry(name)
+        self.write_conditionally(name)
         self.write_keys(name)
 
     def write_last(self) -> None:
@@ -72,6 +73,8 @@ class Content:
         post("auth/roles", role=f"{name}-team", username=name)
         post("auth/permissions", role=f"{name}-team", resource=f"{name}:*:*", action="rw")
         post("auth/permissions", role=f"{name}-team", resource="*:*:*", action="r")
+        if not self.release.is_before_protocol_7():
+            self.node.trine(f"permission grant {name}-team cache@default/{name}:* rw")
         self.questions["/nacos/v1/console/namespaces"] = "data namespace namespaceShowName configCount"
         self.questions["/nacos/v1/auth/roles?search=accurate&pageNo=1&pageSize=100"] = "pageItems role username"
         self.questions["/nacos/v1/auth/permissions?search=accurate&pageNo=1&pageSize=100"] = "pageItems role resource action"
@@ -149,6 +152,33 @@ class Content:
         self.questions[f"/nacos/v1/ns/instance/list?namespaceId={name}&serviceName=db"] = INSTANCE_FIELDS
         self.node.trine(f"lock acquire {name} --owner recorder --ttl 24h")
         self.questions[f"/v1/locks/{name}"] = "key owner token ttl_ms granted_at"
+
+    def write_conditionally(self, name: str) -> None:
+        """Entries with conditions on a revision, on gray versions and on a digest."""
+        if self.release.is_before_protocol_7():
+            return
+
+        def send(method: str, path: str, version: int | str, body: str = "", **fields: str) -> None:
+            self.node.request(method, path, {"If-Match": f'"{version}"', "Content-Type": "application/json"}, body, namespace=name, **fields)
+
+        def read(path: str) -> Any:
+            return json.loads(self.node.request("GET", path, namespace=name))
+
+        for data_id in ("guarded", "ended"):
+            self.publish(name, data_id, "a: 1")
+        revision = read("/v1/configs/guarded")["revision"]
+        send("PUT", "/v1/configs/guarded", revision, "a: matched")
+        # The log keeps this write too, and only its condition stops it.
+        with contextlib.suppress(urllib.error.HTTPError):
+            send("PUT", "/v1/configs/guarded", revision, "a: unmatched")
+        send("PUT", "/v1/services/db", read("/v1/services/db")["etag"], '{"protect_threshold":0.25,"metadata":{"zone":"all"}}')
+
+        self.publish(name, "ended", "a: beta", {"betaIps": "127.0.0.9"})
+        self.publish(name, "ended", "a: tagged", tag="canary")
+        newest = max(gray["revision"] for gray in read("/v1/gray-versions")["items"] if gray["data_id"] == "ended")
+        send("DELETE", "/v1/configs/ended", read("/v1/configs/ended")["revision"], stop_gray="true", gray_revision=str(newest))
+        del self.questions[f"{CONFIGS}?tenant={name}&group=DEFAULT_GROUP&dataId=ended&show=all"]
+        self.questions[f"/v1/gray-versions?namespace={name}"] = "items data_id name revision"
 
     def write_keys(self, name: str) -> None:
         if not self.node.cache_options:

@@ -50,6 +50,9 @@ class Release:
     def is_before_format_3(self) -> bool:
         return not self.has_option("--cache-replicas")
 
+    def is_before_protocol_7(self) -> bool:
+        return not self.has_option("--voter")
+
     def cache_options(self, number: int) -> list[str]:
         """The richest cache that the release has for a node of a cluster, or for the single node 0."""
         has_shards = not self.is_before_format_3()

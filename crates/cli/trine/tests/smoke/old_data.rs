@@ -27,13 +27,15 @@ releases! {
     v0_1_0_rc_1: "0.1.0-rc.1", Conversion, stopped_node_opens killed_cluster_opens backup_restores;
     v0_1_0: "0.1.0", Conversion, stopped_node_opens killed_cluster_opens backup_restores;
     v0_2_0: "0.2.0", Conversion, stopped_node_opens killed_cluster_opens backup_restores;
-    v0_4_0: "0.4.0", Nothing, stopped_node_opens killed_cluster_opens backup_restores;
+    v0_4_0: "0.4.0", Finalization, stopped_node_opens killed_cluster_opens backup_restores;
+    v0_5_0: "0.5.0", Nothing, stopped_node_opens killed_cluster_opens backup_restores;
 }
 
-/// What a data directory needs before a start.
+/// What a data directory needs to reach the formats of this build.
 #[derive(Clone, Copy, PartialEq)]
 enum Needs {
     Conversion,
+    Finalization,
     Nothing,
 }
 
@@ -110,7 +112,7 @@ fn killed_cluster_opens(release: &str, needs: Needs) {
     recording.home.write("token", token);
     let status = servers[0].run("cluster warnings --token-file token -o json");
     assert!(!status.contains("data-loss"), "{status}");
-    assert_eq!(status.contains("upgrade-pending"), needs == Needs::Nothing, "{status}");
+    assert_eq!(status.contains("upgrade-pending"), needs == Needs::Finalization, "{status}");
 }
 
 struct Recording {

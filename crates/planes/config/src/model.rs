@@ -3,17 +3,11 @@
 use crate::{AddressList, LabelRule, Labels, OwnKeys, Reviewed, rollout::bucket_of};
 use base::{Revision, matches_pattern};
 use serde::{Deserialize, Serialize};
-use std::{
-    borrow::Cow,
-    cmp::{Ordering, Reverse},
-    collections::BTreeMap,
-    fmt,
-    sync::Arc,
-};
+use std::{borrow::Cow, cmp::Reverse, collections::BTreeMap, fmt, sync::Arc};
 
 /// Full name of a config. The namespace is normalized: for example, an empty namespace is stored as
 /// `public`. In replies, the edges use the spelling that the client sent.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct ConfigKey {
     /// Namespace id. The namespace need not have been created.
     pub namespace: Arc<str>,
@@ -35,25 +29,6 @@ impl ConfigKey {
         share(&mut self.namespace, &other.namespace);
         share(&mut self.group, &other.group);
         share(&mut self.data_id, &other.data_id);
-    }
-}
-
-/// Orders by namespace, group and data id. Most stored keys share the first two with their
-/// neighbors, and one publish compares hundreds of keys, so shared texts are not read.
-impl Ord for ConfigKey {
-    fn cmp(&self, other: &Self) -> Ordering {
-        let compare = |text: &Arc<str>, other: &Arc<str>| {
-            if Arc::ptr_eq(text, other) { Ordering::Equal } else { text.cmp(other) }
-        };
-        compare(&self.namespace, &other.namespace)
-            .then_with(|| compare(&self.group, &other.group))
-            .then_with(|| compare(&self.data_id, &other.data_id))
-    }
-}
-
-impl PartialOrd for ConfigKey {
-    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
-        Some(self.cmp(other))
     }
 }
 

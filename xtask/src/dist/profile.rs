@@ -47,8 +47,12 @@ pub(super) fn record(release: &Release) -> Result<Vec<String>, String> {
 }
 
 fn train(release: &Release, server: &Path, raw: &Path) -> Result<(), String> {
-    let mut bench = cargo_in(&release.root);
-    bench.args(["run", "--release", "--locked", "--package", "bench", "--"]);
+    // With both packages, the libraries get the same features as in a plain release, and are
+    // compiled only once for both.
+    let packages = ["--package", "trine", "--package", "bench", "--bin", "bench"];
+    run_command(cargo_in(&release.root).args(["build", "--release", "--locked"]).args(packages))?;
+    let mut bench = Command::new(release.target.join("release/bench"));
+    bench.current_dir(&release.root);
     bench.args(["--train", "--seconds", "1", "--bin"]).arg(server);
     // With `%m`, all processes add their counts to one file.
     run_command(bench.env("LLVM_PROFILE_FILE", raw.join("%m.profraw")))

@@ -233,6 +233,18 @@ test.each(['user-create', 'namespace-create', 'service-create'])(
   },
 )
 
+test('creation is not sent if the name cannot be looked up', async () => {
+  const write = named(WRITES['user-create'])
+  await fillForm(write)
+  areChecksLost = true
+  await button(write.button).click()
+  await page.getByRole('alert').waitFor()
+  areChecksLost = false
+  expect(await read(write.result[0])).toBe(404)
+  await button(write.button).click()
+  await expectResult(write.result)
+})
+
 test('namespace that only has contents can be created', async () => {
   await cluster.call('PUT', 'v1/configs/first?namespace=implied', 'a=1')
   await expectResult(['namespaces/implied', { implicit: true }])

@@ -1,6 +1,6 @@
 // The state that a person has seen, as the condition of a write. `subjects.ts` describes each kind of object.
 
-import { type Condition, RequestError } from '../api/client'
+import { type Condition, problemOf, RequestError } from '../api/client'
 import type { Typed } from './compare_contents'
 
 export interface Fact {
@@ -90,8 +90,12 @@ export class Seen<State> {
 
   /** Reports a taken name. `write` does so too, but only after the user has written a text or a note for it. */
   async checkIsNew() {
-    // A user may be allowed to create an object, but not to read it.
-    const now = this.state === undefined ? await this.subject.read().catch(() => undefined) : undefined
+    if (this.state !== undefined) return
+    // No object has an invalid name. A user may be allowed to create an object, but not to read it.
+    const now = await this.subject.read().catch((error) => {
+      if (![400, 403].includes(problemOf(error).status)) throw error
+      return undefined
+    })
     if (now !== undefined && !this.subject.isImplicit?.(now)) throw this.#conflict(now, false)
   }
 

@@ -31,16 +31,18 @@ export async function write<Reply = unknown>(method: Method, path: string, optio
   const { namespace, group, cache, db } = options.query ?? {}
   const key = JSON.stringify([where, namespace, group, cache, db, options.condition.object])
   hasClickWritten = true
+  let isSent = false
   try {
     // A node of 0.4.0 ignores `If-None-Match`, and `isDone` would take an older object for the new one.
     await options.condition.check?.()
+    isSent = true
     const response = await send(method, path, options)
     const text = await response.text().catch((error) => Promise.reject(unreachable(where, error)))
     unconfirmed.delete(key)
     return { status: response.status, reply: text ? JSON.parse(text) : undefined }
   } catch (error) {
     const problem = problemOf(error)
-    const isUnknown = isOutcomeUnknown(problem)
+    const isUnknown = isSent && isOutcomeUnknown(problem)
     const isRepeat = unconfirmed.has(key) && REPEAT_STATUSES.includes(problem.status)
     if (isUnknown) unconfirmed.add(key)
     if ((isUnknown || isRepeat) && (await options.isDone?.().catch(() => false))) {

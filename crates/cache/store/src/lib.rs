@@ -68,8 +68,8 @@ pub use host::{
 pub use lua::LogLevel;
 pub use migration::{MigrationRequest, MigrationResult};
 pub use replication::{
-    Follower, FollowerInput, FollowerOutput, LinkObstacle, LinkRequest, ReplicationEvent,
-    ReplicationStatus,
+    Follower, FollowerInput, FollowerOutput, IMPORT_LEASE, LinkObstacle, LinkRequest,
+    ReplicationEvent, ReplicationStatus,
 };
 pub use scripts::{ScriptSettings, SlowWriter};
 pub use state::Facts;

@@ -51,6 +51,7 @@ use crate::{
 use backlog::Backlog;
 use base::{Duration, Instant, Rng};
 use client_writes::ClientWrites;
+pub use client_writes::IMPORT_LEASE;
 use data_encoding::HEXLOWER;
 use guards::Guards;
 use keyspace::{Arguments, ClientId, Database, Keyspace, write_command};

@@ -155,6 +155,7 @@ impl StoreState {
         self.persistence.refuses_commands()
             || self.role.is_replica()
             || self.replication.guards.replicas_min > 0
+            || self.replication.client_writes.are_rejected(self.now.instant)
     }
 
     /// Returns the next limit that a command has reached, for the metrics.
@@ -194,7 +195,7 @@ impl StoreState {
         if self.role.is_replica() {
             return Err(READ_ONLY.into());
         }
-        self.replication.check_replicas_min(self.now.instant)
+        self.replication.check_write(self.now.instant)
     }
 
     /// Takes a snapshot of all keys, to be written as an RDB file. `about` contains additional

@@ -48,7 +48,7 @@ mod tests;
 
 pub use machine::Mirror;
 pub use snapshot::Snapshot;
-pub use store::{Follower, FollowerInput, FollowerOutput};
+pub use store::{Follower, FollowerInput, FollowerOutput, IMPORT_LEASE};
 pub use surface::{
     Changes, Error, Job, Key, Note, Outcome, Scope, SourceStatus, Summary, TargetStore,
 };

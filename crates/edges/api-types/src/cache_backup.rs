@@ -92,6 +92,9 @@ pub struct CacheBatch {
     pub commands: Base64,
     /// Whether the batch ends here.
     pub last: bool,
+    /// If present, the piece adds nothing: `true` rejects other writes for 5 s, `false` ends that.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub exclusive: Option<bool>,
 }
 
 /// State of a store that has accepted a piece of a batch.

@@ -8,7 +8,10 @@
 //! * A batch runs only if the store serves all its keys. So the client can send a refused one
 //!   elsewhere.
 
-use crate::{cluster::Cluster, role::RoleState, scripts::Scripts, state::StoreState, store::Store};
+use crate::{
+    IMPORT_LEASE, cluster::Cluster, role::RoleState, scripts::Scripts, state::StoreState,
+    store::Store,
+};
 use base::{Duration, Instant};
 use bytes::{Bytes, BytesMut};
 use edge::{BatchPiece, BatchResult, ExportPart, ExportRequest, ExportScope, KeysRefusal};
@@ -296,6 +299,20 @@ impl Store {
     }
 
     pub(super) fn import_keys(&mut self, piece: &BatchPiece) -> Result<BatchResult, KeysRefusal> {
+        let now = self.state.now.instant;
+        // The lease must not reject its own holder.
+        let own = self.state.replication.client_writes.take_lease_of(piece.id);
+        let other = self.state.replication.client_writes.check(now);
+        other.map_err(|error| not_serving(&error.to_string()))?;
+        let (result, until) = match piece.exclusive {
+            Some(is_exclusive) => (Ok(()), is_exclusive.then(|| now.after(IMPORT_LEASE))),
+            None => (self.take_piece(piece), own),
+        };
+        self.state.replication.client_writes.lease = until.map(|until| (piece.id, until));
+        result.map(|()| self.batch_result(piece.id))
+    }
+
+    fn take_piece(&mut self, piece: &BatchPiece) -> Result<(), KeysRefusal> {
         if let Some(commands) = self.state.backups.add_piece(piece, self.state.now.instant)? {
             self.check_operator_write().map_err(KeysRefusal::NotServing)?;
             let libraries = check_batch(&commands, &self.state.cluster, &self.state.role)?;
@@ -316,7 +333,7 @@ impl Store {
                 result?;
             }
         }
-        Ok(self.batch_result(piece.id))
+        Ok(())
     }
 
     fn batch_result(&mut self, id: u64) -> BatchResult {

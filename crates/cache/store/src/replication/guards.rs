@@ -27,8 +27,9 @@ impl Default for Guards {
 }
 
 impl Replication {
-    /// Refuses a write if fewer than `replicas_min` replicas are up to date.
-    pub fn check_replicas_min(&self, now: Instant) -> Result<(), CommandError> {
+    /// Refuses a write during an import, or if fewer than `replicas_min` replicas are up to date.
+    pub fn check_write(&self, now: Instant) -> Result<(), CommandError> {
+        self.client_writes.check(now)?;
         let Guards { replicas_min, lag_max, .. } = self.guards;
         // Compares the lag in whole seconds, as Redis does, because replicas report their offset
         // only once a second.

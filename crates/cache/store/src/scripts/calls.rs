@@ -151,10 +151,10 @@ fn admit(
     if running.is_read_only && (command.is_write || REPLICATED.contains(&command.name)) {
         return Err("ERR Write commands are not allowed from read-only scripts.".into());
     }
-    // Checks `min-replicas-to-write` and the memory limit only up to the first write. After that,
-    // the script or its transaction must be able to finish, or its changes would be half done.
+    // These checks apply only up to the first write. After that, the script or its transaction must
+    // be able to finish, or its changes would be half done.
     if command.is_write && !state.scripts.has_written() {
-        state.replication.check_replicas_min(state.keyspace.now().instant)?;
+        state.replication.check_write(state.keyspace.now().instant)?;
     }
     if command.is_write && !running.has_written {
         state.persistence.check_overdraft()?;

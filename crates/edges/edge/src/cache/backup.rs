@@ -50,6 +50,8 @@ pub struct BatchPiece {
     pub commands: Bytes,
     /// Whether the batch ends here.
     pub is_last: bool,
+    /// If present, the piece only renews or ends the lease during which others cannot write.
+    pub exclusive: Option<bool>,
     /// The sender, for the audit records of the function libraries in the batch.
     pub user: Box<str>,
     /// IP address of the sender.

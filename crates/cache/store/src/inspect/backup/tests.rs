@@ -169,6 +169,63 @@ fn batch_result_counts_only_the_writes_of_clients() {
     assert!(counts(&mut store, &["RPUSH jobs 1"]).0 > 1);
 }
 
+fn lease(store: &mut Store, id: u64, is_exclusive: bool) -> Result<BatchResult, KeysRefusal> {
+    store.import_keys(&BatchPiece { id, exclusive: Some(is_exclusive), ..BatchPiece::default() })
+}
+
+#[test]
+fn exclusive_import_is_the_only_writer() {
+    let mut store = store();
+    ask(&mut store, "set a 1");
+    let queued = store.connect("10.0.0.9:1", "10.0.0.1:6379");
+    store.receive(queued, b"multi\r\nset a 2\r\n");
+    store.take_output();
+    lease(&mut store, 1, true).unwrap();
+    let before = import(&mut store, &["SET b 1"]).unwrap();
+
+    store.receive(queued, b"exec\r\n");
+    assert!(store.take_output().unwrap().1.starts_with(b"-EXECABORT"));
+    for line in ["set a 2", "del a", "flushall", "eval \"redis.call('set', 'a', 2)\" 0"] {
+        assert!(ask(&mut store, line).starts_with("-LOADING"), "{line}");
+    }
+    assert_eq!(ask(&mut store, "get a"), "$1\r\n1");
+    for is_exclusive in [false, true] {
+        assert!(matches!(lease(&mut store, 8, is_exclusive), Err(KeysRefusal::NotServing(_))));
+    }
+    assert_eq!(lease(&mut store, 1, false), Ok(before));
+    assert_eq!(ask(&mut store, "set a 2"), "+OK");
+}
+
+#[test]
+fn renewal_keeps_the_first_pieces_of_a_batch() {
+    let mut store = store();
+    let piece = |offset, commands: &'static str, is_last| BatchPiece {
+        id: 1,
+        offset,
+        commands: commands.into(),
+        is_last,
+        ..BatchPiece::default()
+    };
+    store.import_keys(&piece(0, "*3\r\n", false)).unwrap();
+    lease(&mut store, 1, true).unwrap();
+    let last = piece(4, "$3\r\nSET\r\n$1\r\na\r\n$1\r\n1\r\n", true);
+    assert_eq!(store.import_keys(&last).unwrap().keys, 1);
+}
+
+#[test]
+fn lease_of_a_silent_import_lapses() {
+    let mut store = store();
+    lease(&mut store, 1, true).unwrap();
+    let renewal = Now::START.after(Duration::from_secs(1));
+    store.begin_turn(renewal);
+    lease(&mut store, 1, true).unwrap();
+    store.begin_turn(Now::START.after(IMPORT_LEASE));
+    assert!(ask(&mut store, "set a 1").starts_with("-LOADING"));
+    store.begin_turn(renewal.after(IMPORT_LEASE));
+    assert_eq!(ask(&mut store, "set a 1"), "+OK");
+    assert_eq!(lease(&mut store, 1, true).unwrap().client_writes, 1);
+}
+
 #[test]
 fn promotion_counts_the_writes_of_clients_anew() {
     let mut store = store();

@@ -13,6 +13,7 @@ use api_types::{Base64, CacheBatch, CacheBatchResult, CacheOwner, CacheOwners};
 use http::Method;
 use keyspace::{Library, write_command};
 use std::collections::BTreeMap;
+use tokio::task::JoinSet;
 
 /// Size of a piece of a batch. In Base64, it stays below the default of the limit `request_body`.
 const PIECE_BYTES_MAX: usize = 512 << 10;
@@ -59,8 +60,8 @@ async fn send(
     loop {
         let end = commands.len().min(offset + PIECE_BYTES_MAX);
         let last = end == commands.len();
-        let piece =
-            CacheBatch { id, offset, commands: Base64(commands[offset..end].to_vec()), last };
+        let commands = Base64(commands[offset..end].to_vec());
+        let piece = CacheBatch { id, offset, commands, last, exclusive: None };
         let result = send_piece(client, store, &piece).await?;
         if last {
             return Ok(result);
@@ -88,9 +89,7 @@ impl<'a> Target<'a> {
         let mut retries = Retries::default();
         loop {
             let attempt = async {
-                let (owners, (written, waiting)) =
-                    (owners::list(client).await?, Default::default());
-                let target = Self { client, cache, id, owners, written, waiting, waiting_bytes: 0 };
+                let target = Self::locate(client, cache, id).await?;
                 let primaries = target.probe(batch_bytes).await?;
                 Ok((target, primaries))
             };
@@ -99,6 +98,30 @@ impl<'a> Target<'a> {
                 Err(failure) => retries.wait(failure).await?,
             }
         }
+    }
+
+    async fn locate(client: &'a Client, cache: &'a str, id: u64) -> Result<Self, Failure> {
+        let (owners, (written, waiting)) = (owners::list(client).await?, Default::default());
+        Ok(Self { client, cache, id, owners, written, waiting, waiting_bytes: 0 })
+    }
+
+    /// Renews or ends the lease on each primary. One that fails does not hold up the others.
+    pub(crate) async fn set_leases(
+        client: &'a Client,
+        cache: &'a str,
+        id: u64,
+        is_exclusive: bool,
+    ) -> Result<(), Failure> {
+        let target = Self::locate(client, cache, id).await?;
+        let mut requests = JoinSet::new();
+        for owner in target.owners.owners.iter().filter(|it| it.cache == cache) {
+            let Some(store) = owner.store.clone() else { continue };
+            let client = target.client_of(owner);
+            let (commands, exclusive) = (Base64(Vec::new()), Some(is_exclusive));
+            let piece = CacheBatch { id, offset: 0, commands, last: false, exclusive };
+            requests.spawn(async move { send_piece(&client?, &store, &piece).await.map(drop) });
+        }
+        requests.join_all().await.into_iter().collect()
     }
 
     async fn probe(&self, batch_bytes: usize) -> Result<Vec<Primary>, Failure> {
@@ -111,7 +134,7 @@ impl<'a> Target<'a> {
         // This piece fails if a node or a proxy accepts only smaller requests. It never runs,
         // because the empty batch replaces it.
         let commands = Base64(vec![0; batch_bytes.min(PIECE_BYTES_MAX)]);
-        let largest = CacheBatch { id: self.id, offset: 0, commands, last: false };
+        let largest = CacheBatch { id: self.id, offset: 0, commands, last: false, exclusive: None };
         let mut primaries = Vec::new();
         for (store, (owner, slots)) in stores {
             let client = self.client_of(owner)?;

@@ -4,6 +4,7 @@
 mod failures;
 mod files;
 mod jobs;
+mod leases;
 mod memory;
 mod meter;
 mod source;
@@ -26,7 +27,6 @@ use serde::Serialize;
 use source::{Source, SourceOptions};
 use std::{
     cell::{Cell, RefCell},
-    future,
     path::PathBuf,
 };
 use target::Offer;
@@ -66,6 +66,8 @@ struct Report<'a> {
 /// What the tasks of an import share. They run on one thread.
 struct Import<'a> {
     args: &'a Args,
+    /// A new login replaces it.
+    client: RefCell<Client>,
     cache: &'a str,
     /// `None` for files.
     source: Option<Source>,
@@ -75,6 +77,7 @@ struct Import<'a> {
     id: u64,
     mirror: RefCell<Mirror>,
     started: tokio::time::Instant,
+    is_admitted: Cell<bool>,
     has_written: Cell<bool>,
     was_in_sync: Cell<bool>,
 }
@@ -111,12 +114,14 @@ pub(super) async fn run(
     };
     let import = Import {
         args,
+        client: RefCell::new(client.clone()),
         cache,
         source,
         source_lead_ms,
         id,
         mirror: RefCell::new(mirror),
         started: tokio::time::Instant::now(),
+        is_admitted: Cell::new(false),
         has_written: Cell::new(false),
         was_in_sync: Cell::new(false),
     };
@@ -124,8 +129,10 @@ pub(super) async fn run(
         biased;
         failure = import.await_signals() => Err(failure),
         failure = Box::pin(import.replicate(memory)) => Err(failure),
-        result = Box::pin(import.run_jobs(global, client)) => result,
+        never = Box::pin(import.renew_leases()) => match never {},
+        result = Box::pin(import.run_jobs(global)) => result,
     };
+    Box::pin(import.end_leases()).await;
     let summary = result.map_err(|it| failures::with_outcome(it, import.has_written.get()))?;
     report(cache, args, summary);
     Ok(())
@@ -173,9 +180,6 @@ impl Import<'_> {
     /// Turns Ctrl-C into the request to finish. Any other signal ends the import without a proof,
     /// so that no supervisor takes its own `SIGTERM` for a success.
     async fn await_signals(&self) -> Failure {
-        if !self.args.follow {
-            return future::pending().await;
-        }
         let mut signals = match StopSignals::listen() {
             Ok(signals) => signals,
             Err(error) => return crate::not_started(error),

@@ -117,7 +117,7 @@ fn read_part(name: String, request: ExportRequest) -> Plan {
 
 /// POST /v1/cache/stores/{store}/import
 pub(crate) fn import(request: &mut HttpRequest) -> Result<Plan, Problem> {
-    let CacheBatch { id, offset, commands, last } = request.json()?;
+    let CacheBatch { id, offset, commands, last, exclusive } = request.json()?;
     let name = request.segment(0).to_owned();
     Ok(Plan::new(Right::To(Action::Write, Resource::Server), move |cx| {
         let store = number(cx, &name).ok_or_else(|| unknown(cx, NOT_RESTORED, &name))?;
@@ -126,6 +126,7 @@ pub(crate) fn import(request: &mut HttpRequest) -> Result<Plan, Problem> {
             offset,
             commands: commands.0.into(),
             is_last: last,
+            exclusive,
             user: cx.principal.name().into(),
             address: Box::from(&**cx.address),
         };

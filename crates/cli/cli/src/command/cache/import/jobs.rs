@@ -42,7 +42,6 @@ impl From<mirror::Error> for Interruption {
 /// The state that outlives a failure of the cache.
 #[derive(Default)]
 struct Progress {
-    is_admitted: bool,
     /// Whether a full sync has come from a server that may be the cache itself.
     is_source_unknown: bool,
     /// The failures since the last successful write.
@@ -62,12 +61,7 @@ impl Progress {
 impl Import<'_> {
     /// Runs jobs until the import is complete. With `--follow`, it waits for the cache without a
     /// limit, because a new start would cost a full sync.
-    pub(super) async fn run_jobs(
-        &self,
-        global: &GlobalOptions,
-        client: &Client,
-    ) -> Result<Summary, Failure> {
-        let mut client = client.clone();
+    pub(super) async fn run_jobs(&self, global: &GlobalOptions) -> Result<Summary, Failure> {
         let mut progress = Progress::default();
         if self.source.is_some() {
             Self::message("loading the keys of the source");
@@ -75,6 +69,7 @@ impl Import<'_> {
             Self::message(&describe(Note::Loaded(self.mirror.borrow().keyspace().len())));
         }
         loop {
+            let client = self.client.borrow().clone();
             let failure = match self.run_with(&client, &mut progress).await {
                 Ok(summary) => return Ok(summary),
                 Err(Interruption::Final(failure)) => return Err(failure),
@@ -97,7 +92,7 @@ impl Import<'_> {
             sleep(RETRY_INTERVAL).await;
             if is_logged_out {
                 // Reads the token again, because a login expires before a long import ends.
-                client = Client::new(global)?;
+                *self.client.borrow_mut() = Client::new(global)?;
             }
         }
     }
@@ -148,13 +143,12 @@ impl Import<'_> {
         client: &'a Client,
         progress: &mut Progress,
     ) -> Result<(Target<'a>, Outcome), Failure> {
-        let (target, primaries) = if progress.is_admitted {
+        let (target, primaries) = if self.is_admitted.get() {
             Target::open(client, self.cache, self.id, 0).await?
         } else {
             let offer = Offer::of_keyspace(self.mirror.borrow().keyspace());
             target::admit(client, self.cache, self.id, self.args, &offer).await?
         };
-        progress.is_admitted = true;
         if let Some(source) = self.source.as_ref().filter(|_| progress.is_source_unknown) {
             target::check_distinct(&primaries, source.run_id().await?.as_deref())?;
             progress.is_source_unknown = false;
@@ -165,6 +159,10 @@ impl Import<'_> {
         let source_ms = self.now().unix_ms as i64;
         primaries.iter().try_for_each(|primary| target::check_clock(primary, source_ms))?;
         let stores = primaries.iter().map(target::describe).collect::<Result<_, _>>()?;
+        // This comes last, so that a refused import disturbs no client.
+        if !self.is_admitted.get() {
+            self.take_leases().await;
+        }
         Ok((target, Outcome::Stores(stores)))
     }
 

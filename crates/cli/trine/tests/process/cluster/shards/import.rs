@@ -159,11 +159,14 @@ fn import_follows_writers_through_a_failover() {
 fn import_survives_flushes_and_stops_at_a_client() {
     let cluster = started("--cache-cluster single --cache-replicas 1");
     let (mut redis, source) = start_source(&cluster, "--appendonly yes");
-    let on_primary = |line: &str| {
-        wait_until(line, || {
-            let replies = cluster.stores().into_iter().map(|it| Connection::open(it).ask(line));
-            replies.flatten().any(|reply| reply == "+OK")
-        });
+    let is_answered = |line: &str, start: &str| {
+        let replies = cluster.stores().into_iter().map(|it| Connection::open(it).ask(line));
+        replies.flatten().any(|reply| reply.starts_with(start))
+    };
+    let write_after_lease = |import: &Process, line: &str| {
+        import.signal("STOP");
+        wait_until(line, || is_answered(line, "+OK"));
+        import.signal("CONT");
     };
     let keys = || json(&cluster, 0, "cache info")["keys"].clone();
     assert_eq!(connect(source).ask("save").as_deref(), Some("+OK"));
@@ -177,7 +180,8 @@ fn import_survives_flushes_and_stops_at_a_client() {
     );
 
     let import = follow(&cluster, source);
-    on_primary("set early 1");
+    assert!(is_answered("set early 1", "-LOADING"));
+    write_after_lease(&import, "set early 1");
     let (code, _, errors) = import.finish();
     assert!(code == 5 && errors.contains("a client has written"), "{errors}");
     assert_eq!(keys(), 6 * KEYS + 1);
@@ -185,9 +189,10 @@ fn import_survives_flushes_and_stops_at_a_client() {
     let import = follow(&cluster, source);
     import.signal("TERM");
     assert_eq!(import.finish().0, 1);
+    assert!(is_answered("del absent", ":0"), "an import ends its leases");
 
     let mut import = follow(&cluster, source);
-    on_primary("flushall");
+    write_after_lease(&import, "flushall");
     await_message(&mut import, "in sync");
     assert_eq!(keys(), 6 * KEYS);
     let mut writer = connect(source);

@@ -240,7 +240,7 @@ test('creation is not sent if the name cannot be looked up', async () => {
   await button(write.button).click()
   await page.getByRole('alert').waitFor()
   areChecksLost = false
-  expect(await read(write.result[0])).toBe(404)
+  expect(await read(write.result[0])).toMatchObject({ count: 0 })
   await button(write.button).click()
   await expectResult(write.result)
 })

@@ -77,7 +77,7 @@ struct Import<'a> {
     id: u64,
     mirror: RefCell<Mirror>,
     started: tokio::time::Instant,
-    is_admitted: Cell<bool>,
+    holds_leases: Cell<bool>,
     has_written: Cell<bool>,
     was_in_sync: Cell<bool>,
 }
@@ -121,7 +121,7 @@ pub(super) async fn run(
         id,
         mirror: RefCell::new(mirror),
         started: tokio::time::Instant::now(),
-        is_admitted: Cell::new(false),
+        holds_leases: Cell::new(false),
         has_written: Cell::new(false),
         was_in_sync: Cell::new(false),
     };

@@ -42,6 +42,7 @@ impl From<mirror::Error> for Interruption {
 /// The state that outlives a failure of the cache.
 #[derive(Default)]
 struct Progress {
+    is_admitted: bool,
     /// Whether a full sync has come from a server that may be the cache itself.
     is_source_unknown: bool,
     /// The failures since the last successful write.
@@ -143,7 +144,7 @@ impl Import<'_> {
         client: &'a Client,
         progress: &mut Progress,
     ) -> Result<(Target<'a>, Outcome), Failure> {
-        let (target, primaries) = if self.is_admitted.get() {
+        let (target, primaries) = if progress.is_admitted {
             Target::open(client, self.cache, self.id, 0).await?
         } else {
             let offer = Offer::of_keyspace(self.mirror.borrow().keyspace());
@@ -159,10 +160,13 @@ impl Import<'_> {
         let source_ms = self.now().unix_ms as i64;
         primaries.iter().try_for_each(|primary| target::check_clock(primary, source_ms))?;
         let stores = primaries.iter().map(target::describe).collect::<Result<_, _>>()?;
-        // This comes last, so that a refused import disturbs no client.
-        if !self.is_admitted.get() {
+        // The checks come before the leases, so that a refused import disturbs no client. They are
+        // then repeated, because a client or another import may have written in between.
+        if !self.holds_leases.get() {
             self.take_leases().await;
+            return Box::pin(self.probe(client, progress)).await;
         }
+        progress.is_admitted = true;
         Ok((target, Outcome::Stores(stores)))
     }
 

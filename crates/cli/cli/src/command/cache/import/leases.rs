@@ -9,7 +9,7 @@ use std::{convert::Infallible, time::Duration};
 use tokio::time::{sleep, timeout};
 
 const RENEWAL_INTERVAL: Duration = Duration::from_secs(1);
-/// A silent node must not make the leases of the others lapse.
+/// A silent primary must not hold up the next renewal for the others.
 const RENEWAL_TIMEOUT: Duration = Duration::from_secs(2);
 
 impl Import<'_> {
@@ -21,7 +21,7 @@ impl Import<'_> {
     }
 
     pub(super) async fn take_leases(&self) {
-        self.is_admitted.set(true);
+        self.holds_leases.set(true);
         self.set_leases(true).await;
     }
 
@@ -29,7 +29,7 @@ impl Import<'_> {
     pub(super) async fn renew_leases(&self) -> Infallible {
         loop {
             sleep(RENEWAL_INTERVAL).await;
-            if self.is_admitted.get() {
+            if self.holds_leases.get() {
                 self.set_leases(true).await;
             }
         }
@@ -37,7 +37,10 @@ impl Import<'_> {
 
     /// Returns when clients can write again.
     pub(super) async fn end_leases(&self) {
-        if self.is_admitted.get() && !self.set_leases(false).await {
+        if self.holds_leases.get() && !self.set_leases(false).await {
+            Self::message(
+                "note: a primary has not answered; waiting until it accepts writes again",
+            );
             sleep(IMPORT_LEASE).await;
         }
     }

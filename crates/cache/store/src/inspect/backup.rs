@@ -302,8 +302,12 @@ impl Store {
         let now = self.state.now.instant;
         // The lease must not reject its own holder.
         let own = self.state.replication.client_writes.take_lease_of(piece.id);
-        let other = self.state.replication.client_writes.check(now);
-        other.map_err(|error| not_serving(&error.to_string()))?;
+        // If the sender waited for its turn, it would undo a migration that has just succeeded.
+        if self.state.replication.client_writes.are_rejected(now) {
+            let seconds = IMPORT_LEASE.as_secs();
+            let why = format!("another import is running, or was killed in the last {seconds} s");
+            return Err(KeysRefusal::Failed(why));
+        }
         let (result, until) = match piece.exclusive {
             Some(is_exclusive) => (Ok(()), is_exclusive.then(|| now.after(IMPORT_LEASE))),
             None => (self.take_piece(piece), own),

@@ -190,7 +190,7 @@ fn exclusive_import_is_the_only_writer() {
     }
     assert_eq!(ask(&mut store, "get a"), "$1\r\n1");
     for is_exclusive in [false, true] {
-        assert!(matches!(lease(&mut store, 8, is_exclusive), Err(KeysRefusal::NotServing(_))));
+        assert!(matches!(lease(&mut store, 8, is_exclusive), Err(KeysRefusal::Failed(_))));
     }
     assert_eq!(lease(&mut store, 1, false), Ok(before));
     assert_eq!(ask(&mut store, "set a 2"), "+OK");

@@ -76,7 +76,12 @@ pub(super) async fn admit<'a>(
 ) -> Result<(Target<'a>, Vec<Primary>), Failure> {
     let needs = offer.needs.as_ref();
     let batch_bytes = needs.map_or(0, |needs| needs.batch_bytes);
-    let (target, primaries) = Target::open(client, cache, id, batch_bytes).await?;
+    // A probe conflicts only with another import. The server's advice is meant for a restore.
+    let advise = |failure: Failure| match failure.code() {
+        "conflict" => failure.with_next("let that import end, or stop it"),
+        _ => failure,
+    };
+    let (target, primaries) = Target::open(client, cache, id, batch_bytes).await.map_err(advise)?;
     check_distinct(&primaries, offer.run_id.as_deref())?;
     let mut has_libraries = false;
     for primary in &primaries {

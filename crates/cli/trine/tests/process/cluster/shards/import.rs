@@ -181,6 +181,8 @@ fn import_survives_flushes_and_stops_at_a_client() {
 
     let import = follow(&cluster, source);
     assert!(is_answered("set early 1", "-LOADING"));
+    let (code, _, errors) = run(&cluster, 0, "cache import saved --overwrite");
+    assert!(code == 5 && errors.contains("another import is running"), "{errors}");
     write_after_lease(&import, "set early 1");
     let (code, _, errors) = import.finish();
     assert!(code == 5 && errors.contains("a client has written"), "{errors}");

@@ -115,11 +115,12 @@ impl<'a> Target<'a> {
         let target = Self::locate(client, cache, id).await?;
         let mut requests = JoinSet::new();
         for owner in target.owners.owners.iter().filter(|it| it.cache == cache) {
-            let Some(store) = owner.store.clone() else { continue };
+            let store = owner.store.clone();
+            let store = store.ok_or_else(|| not_serving("a shard has no primary".to_owned()));
             let client = target.client_of(owner);
             let (commands, exclusive) = (Base64(Vec::new()), Some(is_exclusive));
             let piece = CacheBatch { id, offset: 0, commands, last: false, exclusive };
-            requests.spawn(async move { send_piece(&client?, &store, &piece).await.map(drop) });
+            requests.spawn(async move { send_piece(&client?, &store?, &piece).await.map(drop) });
         }
         requests.join_all().await.into_iter().collect()
     }

@@ -300,6 +300,11 @@ impl Store {
 
     pub(super) fn import_keys(&mut self, piece: &BatchPiece) -> Result<BatchResult, KeysRefusal> {
         let now = self.state.now.instant;
+        // The end can overtake a request on another connection. A late batch would undo the write
+        // of a client, and a late renewal would reject it.
+        if self.state.replication.client_writes.ended == Some(piece.id) {
+            return Err(KeysRefusal::Failed("this import has ended".to_owned()));
+        }
         // The lease must not reject its own holder.
         let own = self.state.replication.client_writes.take_lease_of(piece.id);
         // If the sender waited for its turn, it would undo a migration that has just succeeded.
@@ -309,7 +314,11 @@ impl Store {
             return Err(KeysRefusal::Failed(why));
         }
         let (result, until) = match piece.exclusive {
-            Some(is_exclusive) => (Ok(()), is_exclusive.then(|| now.after(IMPORT_LEASE))),
+            Some(true) => (Ok(()), Some(now.after(IMPORT_LEASE))),
+            Some(false) => {
+                self.state.replication.client_writes.ended = Some(piece.id);
+                (Ok(()), None)
+            }
             None => (self.take_piece(piece), own),
         };
         self.state.replication.client_writes.lease = until.map(|until| (piece.id, until));

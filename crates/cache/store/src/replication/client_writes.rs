@@ -20,6 +20,8 @@ const NOTE: &str = "client-wrote-during-import ";
 pub(crate) struct ClientWrites {
     /// The import that alone may write, and until when.
     pub lease: Option<(u64, Instant)>,
+    /// The last import that has ended its lease.
+    pub ended: Option<u64>,
     /// Number of changes by clients and operators in the present role.
     count: u64,
     /// The import that awaits a note, and the count at its request.

@@ -213,6 +213,18 @@ fn renewal_keeps_the_first_pieces_of_a_batch() {
 }
 
 #[test]
+fn requests_that_arrive_after_the_end_are_refused() {
+    let mut store = store();
+    lease(&mut store, 1, true).unwrap();
+    lease(&mut store, 1, false).unwrap();
+    assert!(lease(&mut store, 1, true).is_err());
+    assert_eq!(ask(&mut store, "set a 1"), "+OK");
+    assert!(import(&mut store, &["SET a 2"]).is_err());
+    assert_eq!(ask(&mut store, "get a"), "$1\r\n1");
+    lease(&mut store, 2, true).unwrap();
+}
+
+#[test]
 fn lease_of_a_silent_import_lapses() {
     let mut store = store();
     lease(&mut store, 1, true).unwrap();

@@ -1,7 +1,7 @@
 //! `trine cache import` from a real Redis.
 
 use super::{Cluster, Connection, ask, json, node_of, run, started};
-use crate::harness::{Process, redis, wait_until};
+use crate::harness::{Process, redis, wait_for, wait_until};
 use std::{
     fs,
     net::SocketAddr,
@@ -158,7 +158,7 @@ fn import_follows_writers_through_a_failover() {
 #[test]
 fn import_survives_flushes_and_stops_at_a_client() {
     let cluster = started("--cache-cluster single --cache-replicas 1");
-    let (mut redis, source) = start_source(&cluster, "--appendonly yes");
+    let (mut redis, source) = start_source(&cluster, "--appendonly yes --appendfsync no");
     let is_answered = |line: &str, start: &str| {
         let replies = cluster.stores().into_iter().map(|it| Connection::open(it).ask(line));
         replies.flatten().any(|reply| reply.starts_with(start))
@@ -168,7 +168,18 @@ fn import_survives_flushes_and_stops_at_a_client() {
         wait_until(line, || is_answered(line, "+OK"));
         import.signal("CONT");
     };
-    let keys = || json(&cluster, 0, "cache info")["keys"].clone();
+    // The command fails if any node is slow to answer.
+    let keys = || {
+        let info = wait_for("all nodes answer", || {
+            let (code, output, _) = run(&cluster, 0, "cache info -o json");
+            (code == 0).then_some(output)
+        });
+        serde_json::from_str::<serde_json::Value>(&info).expect("JSON")["keys"].clone()
+    };
+    let last_brief = format!("exists brief{}", KEYS - 1);
+    wait_until("the brief keys expire", || {
+        connect(source).ask(&last_brief).as_deref() == Some(":0")
+    });
     assert_eq!(connect(source).ask("save").as_deref(), Some("+OK"));
     assert_eq!(json(&cluster, 0, "cache import appendonlydir")["keys"], 6 * KEYS);
     // Keys that expire after the snapshot make the log beside it newer.

@@ -162,6 +162,9 @@ class Alerts(unittest.TestCase):
 
     def test_leader_is_killed_every_45_seconds(self):
         self.start(AUTO)
+        # The rule samples the start times every 15 s, and misses one that lasts less.
+        sampled = f"last_over_time((process_start_time_seconds and on (instance) trine:node:info)[1m:{15_000 // SPEEDUP}ms])"
+        self.wait_for("the first starts", lambda: self.nodes_with(sampled) == NODES)
         # After seven restarts, one of three nodes has had three.
         for _ in range(7):
             next_kill = time.monotonic() + 45 / SPEEDUP
@@ -169,7 +172,7 @@ class Alerts(unittest.TestCase):
             self.nodes[leader].kill()
             killed = time.time()
             self.revive(leader)
-            self.wait_for("its scrape", lambda: self.nodes_with(f"process_start_time_seconds > {killed}"))
+            self.wait_for("its new start", lambda: self.nodes_with(f"{sampled} > {killed}"))
             time.sleep(max(0, next_kill - time.monotonic()))
         restarted = self.nodes_with("changes(process_start_time_seconds[1h]) >= 3")
         self.assertTrue(restarted)

@@ -8,9 +8,10 @@ use rustix::{
 use std::{
     fs, io,
     os::unix::{
-        fs::{MetadataExt, fchown},
+        fs::{MetadataExt, fchown, lchown},
         process::ExitStatusExt,
     },
+    path::Path,
     process::{Child, ExitStatus},
 };
 use tokio::{
@@ -109,4 +110,9 @@ pub(crate) fn prompt_password(prompt: &str) -> io::Result<String> {
 pub(crate) fn copy_access(from: &fs::Metadata, to: &fs::File) -> io::Result<()> {
     fchown(to, Some(from.uid()), Some(from.gid()))?;
     to.set_permissions(from.permissions())
+}
+
+/// Gives a directory the owner and the group of another. It follows no link.
+pub(crate) fn copy_owner(from: &fs::Metadata, to: &Path) -> io::Result<()> {
+    lchown(to, Some(from.uid()), Some(from.gid()))
 }

@@ -3,6 +3,7 @@
 use super::Stop;
 use std::{
     fs, io,
+    path::Path,
     process::{Child, Command, ExitStatus},
     time::Duration,
 };
@@ -78,4 +79,9 @@ pub(crate) fn exit_code(status: ExitStatus) -> Option<i32> {
 /// A new file inherits its access rules from its directory, so only the attributes are copied.
 pub(crate) fn copy_access(from: &fs::Metadata, to: &fs::File) -> io::Result<()> {
     to.set_permissions(from.permissions())
+}
+
+/// Does nothing, because a new directory inherits its access rules.
+pub(crate) fn copy_owner(_from: &fs::Metadata, _to: &Path) -> io::Result<()> {
+    Ok(())
 }

@@ -129,6 +129,12 @@ fn unusable_node_file(why: impl std::fmt::Display) -> Failure {
     Failure::usage(NOT_WRITTEN, why.to_string(), next)
 }
 
+fn unwritable(path: &Path, error: &io::Error) -> Failure {
+    let next = "run this as a user who may write there, for example with sudo";
+    Failure::new(Exit::Failed, "file", NOT_WRITTEN, error.to_string(), next)
+        .at(path.display().to_string())
+}
+
 fn set(table: &mut Table, key: &str, value: impl Into<Value>) {
     table.insert(key.to_owned(), value.into());
 }
@@ -225,14 +231,10 @@ impl FurtherCache<'_> {
         cache
     }
 
-    /// Creates the file, and removes it again if a server would refuse it.
+    /// Creates the file, and removes it again if a server could not start with it.
     fn write(&self, table: &Table) -> Result<(), Failure> {
         let path = self.file();
-        let failed = |error: io::Error| {
-            let next = "run this as a user who may write there, for example with sudo";
-            Failure::new(Exit::Failed, "file", NOT_WRITTEN, error.to_string(), next)
-                .at(path.display().to_string())
-        };
+        let failed = |error| unwritable(&path, &error);
         let file = files::private_options().write(true).create_new(true).open(&path);
         let written = self.fill(file.map_err(failed)?, table).map_err(failed);
         let checked = written.and_then(|()| {
@@ -240,10 +242,22 @@ impl FurtherCache<'_> {
             read_settings(&path)
                 .map_err(|error| Failure::usage(NOT_WRITTEN, error.to_string(), next))
         });
-        if checked.is_err() {
+        let result = checked.and_then(|settings| self.create_data_directory(&settings));
+        if result.is_err() {
             let _ = fs::remove_file(&path);
         }
-        checked.map(drop)
+        result
+    }
+
+    /// The service may not write beside the node's directory, and systemd creates the new one only
+    /// in `/var/lib`.
+    fn create_data_directory(&self, settings: &Settings) -> Result<(), Failure> {
+        let of_node = self.node.data.as_ref().and_then(|it| fs::metadata(it).ok());
+        let missing = settings.data.as_ref().filter(|it| it.symlink_metadata().is_err());
+        let (Some(of_node), Some(data)) = (of_node, missing) else { return Ok(()) };
+        files::create_private_directory(data)
+            .and_then(|()| platform::copy_owner(&of_node, data))
+            .map_err(|error| unwritable(data, &error))
     }
 
     fn fill(&self, mut file: fs::File, table: &Table) -> io::Result<()> {

@@ -38,6 +38,7 @@ fn further_cache_shares_the_cluster_and_nothing_else() {
     let machine =
         machine("replicas = 1\neviction = 'allkeys-lru'\nanonymous_from = ['10.0.0.0/8']");
     let node = read_settings(&machine.path().join("trine.toml")).expect("valid");
+    fs::create_dir(machine.path().join("data")).expect("created");
     let queue =
         add(&machine, "queue", "--consistency linearizable --max-memory 1GiB").expect("new");
     let cluster = &queue.cluster;
@@ -50,6 +51,7 @@ fn further_cache_shares_the_cluster_and_nothing_else() {
         queue.listen.peer.map(|it| it.port())
     );
     assert_eq!(queue.data, Some(machine.path().join("data-queue")));
+    assert!(machine.path().join("data-queue").is_dir());
     assert_eq!(queue.cache.default_user.as_deref(), Some("queue"));
     assert_eq!((&*queue.cache.shards.name, queue.cache.shards.policy.replicas), ("queue", 2));
     assert!(queue.cache_anonymous_from.is_empty() && queue.listen.dns.is_none());

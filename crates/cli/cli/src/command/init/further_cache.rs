@@ -255,9 +255,12 @@ impl FurtherCache<'_> {
         let of_node = self.node.data.as_ref().and_then(|it| fs::metadata(it).ok());
         let missing = settings.data.as_ref().filter(|it| it.symlink_metadata().is_err());
         let (Some(of_node), Some(data)) = (of_node, missing) else { return Ok(()) };
-        files::create_private_directory(data)
-            .and_then(|()| platform::copy_owner(&of_node, data))
-            .map_err(|error| unwritable(data, &error))
+        files::create_private_directory(data).map_err(|error| unwritable(data, &error))?;
+        platform::copy_owner(&of_node, data).map_err(|error| {
+            // The next attempt would keep it, with the wrong owner.
+            let _ = fs::remove_dir(data);
+            unwritable(data, &error)
+        })
     }
 
     fn fill(&self, mut file: fs::File, table: &Table) -> io::Result<()> {

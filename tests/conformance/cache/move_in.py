@@ -58,8 +58,9 @@ class Source:
         self.keys, self.port = keys, reserve_port(2)
         command = [binary, "--bind", "127.0.0.1", "--port", str(self.port), "--save", "", "--requirepass", PASSWORD]
         self.arguments = [f"redis://127.0.0.1:{self.port}"]
-        probe = subprocess.run([binary, "--port", "0", "--tls-port", "0"], capture_output=True, cwd=scratch, check=False)
-        if b"Bad directive" not in probe.stdout + probe.stderr:
+        # Only a server with TLS asks for the certificate.
+        probe = subprocess.run([binary, "--port", "0", "--tls-port", str(self.port + 1)], capture_output=True, cwd=scratch, check=False)
+        if b"tls-cert-file" in probe.stdout + probe.stderr:
             certificate = (
                 "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -noenc -days 2 -subj /CN=redis -keyout tls.key -out tls.crt"
                 " -addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=critical,CA:FALSE"

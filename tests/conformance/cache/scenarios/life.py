@@ -65,6 +65,8 @@ def life(binary, step, start):
             for target, primary in zip(targets, primaries, strict=True):
                 replicate(target, primary)
                 take_over(target, primary)
+                # `del-node` gives another primary to a replica of the old one, and then fails because that replica is loading.
+                until(lambda new=targets[0]: our_replica.follows(new) and in_step(new, our_replica))
                 check(ours)
                 tool("del-node", ours.address, primary.id())
             check(ours, *targets)

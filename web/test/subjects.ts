@@ -51,6 +51,8 @@ export function places(name: string, revision: number): Place[] {
   const subject = encodeURIComponent(name)
   const to = (page: string, query = '') => `/${page}?namespace=${subject}${query}`
   const [service, config] = ['service', 'config'].map((page) => to(`${page}/${subject}/${subject}`))
+  // Lists of keys spell out invisible characters, so only the beginning of a hostile name appears as it is.
+  const key = name.slice(0, 16)
   return [
     [to('')],
     [to('services')],
@@ -102,11 +104,11 @@ export function places(name: string, revision: number): Place[] {
     [to('locks')],
     [to('locks'), name],
     [to('cache')],
-    [to('cache'), name],
-    [to('cache'), name, 'Change expiry'],
-    [to('cache'), name, 'Edit value'],
+    [to('cache'), key],
+    [to('cache'), key, 'Change expiry'],
+    [to('cache'), key, 'Edit value'],
     [to('cache'), 'Hot keys'],
-    [to('cache', '&tab=memory'), name],
+    [to('cache', '&tab=memory'), key],
     [to('cache', `&tab=memory&prefix=${subject}`)],
     [to('cache', `&cache=${subject}`)],
     [to('cache', '&pattern=absent')],

@@ -114,6 +114,8 @@ test('token gets the permissions that are added to its role', async () => {
 test('name of an existing token is refused with the reason', async () => {
   await createToken('pipeline', 'never')
   await tab.page.getByRole('dialog').getByText('The token pipeline already exists').waitFor()
+  // The console has only looked the name up. This attempt gives the audit log a failure.
+  await expect(cluster.call('POST', 'v1/tokens', { name: 'pipeline', role: 'deployer' })).rejects.toThrow('409')
 })
 
 test('revocations first show the instances that they end', async () => {
